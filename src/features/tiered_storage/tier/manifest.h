@@ -1,6 +1,7 @@
-// The manifest of a partition says which objects hold which offsets. It is the only object that is
-// ever replaced, and replacing it is the commit. Older segments move into immutable pages, so the
-// manifest stays small. docs/internals/tiered-storage.md has the bytes. Value types; any loop.
+// The manifest of a partition says which objects in the store hold which offsets. It is the only
+// object of a partition that is ever replaced, and replacing it commits a change. The entries of
+// older segments move into immutable objects called pages, so the manifest stays small.
+// docs/internals/tiered-storage.md describes the bytes. Value types; any loop.
 #pragma once
 
 #include <cstddef>
@@ -19,18 +20,21 @@
 namespace moldau::tier {
 
 inline constexpr std::int16_t kFormatVersion = 1;
-inline constexpr std::int16_t kInlineIndexesVersion = 2;  // only of a manifest that has some
+// The format version of a manifest that has at least one Segment::inline_index.
+inline constexpr std::int16_t kInlineIndexesVersion = 2;
 inline constexpr std::size_t kPageSegments = 128;
-// A segment ends with the batch that reaches this size, and a chunk with the one that reaches that.
+// A segment ends with the batch that reaches kSegmentBytes, and a chunk with the batch that reaches
+// kChunkBytes.
 inline constexpr std::size_t kSegmentBytes = std::size_t{16} << 20;
 inline constexpr std::size_t kChunkBytes = std::size_t{1} << 20;
-// Segment::merges of a segment in or behind which an operator has given up lost offsets (frozen).
+// This value of Segment::merges says that an operator has accepted the loss of offsets in or right
+// after the segment, with `moldau tier give-up` (frozen).
 inline constexpr std::int8_t kGivenUp = 100;
 
-// Names a segment's two objects, or a page. See names.h.
+// Identifies a segment's two objects (batches and index), or a page. names.h makes the keys.
 struct ObjectId {
-  // The prefix under which it lies. Empty: that of the manifest or page that has this id. A
-  // manifest owns all that it names, wherever it lies.
+  // The key prefix under which the object lies. Empty means the prefix of the manifest or page that
+  // holds this id. A manifest owns all objects that it names, under any prefix.
   std::string home;
   base::Offset base{0};
   base::LeaderEpoch writer{0};
@@ -39,7 +43,7 @@ struct ObjectId {
   friend bool operator==(const ObjectId&, const ObjectId&) = default;
 };
 
-// Whole batches that are downloaded and checked together.
+// A run of complete batches in a segment, which is downloaded and checksummed as a unit.
 struct Chunk {
   base::Offset end{0};
   std::uint32_t bytes = 0;
@@ -49,19 +53,25 @@ struct Chunk {
   friend bool operator==(const Chunk&, const Chunk&) = default;
 };
 
-// Batches as they lie in a `.log` file, from id.base on. Offsets may have gaps.
+// Describes a segment in the store: batches as they lie in a `.log` file, from id.base on. Its
+// offsets may have gaps.
 struct Segment {
   ObjectId id;
-  std::vector<Chunk> chunks;  // in the order of the object; at least one
+  // The chunks in the order of the object. There is at least one.
+  std::vector<Chunk> chunks;
   std::uint32_t index_bytes = 0;
-  bool has_aborted = false;  // its index lists aborted transactions
-  std::int8_t merges = 0;    // how often its records were merged into a larger segment
+  // True if the segment's index lists aborted transactions.
+  bool has_aborted = false;
+  // How often the records were merged into a larger segment, or kGivenUp.
+  std::int8_t merges = 0;
   base::Timestamp first_copied{0};
   base::Timestamp last_copied{0};
-  base::SharedBytes inline_index;  // in place of the second object; never in a page
+  // The encoded index, if the manifest holds it in place of an index object. Always empty in a
+  // page.
+  base::SharedBytes inline_index;
 
   [[nodiscard]] base::Offset end() const { return chunks.back().end; }
-  // The first that ends above the offset.
+  // Returns the position of the first chunk that ends above the offset, or chunks.size().
   [[nodiscard]] std::size_t chunk_at(base::Offset offset) const;
   [[nodiscard]] std::uint64_t bytes() const;
   [[nodiscard]] base::Timestamp max_timestamp() const;
@@ -74,11 +84,12 @@ struct Page {
   friend bool operator==(const Page&, const Page&) = default;
 };
 
-// What retention asks of a segment.
+// The facts about a segment that retention needs.
 struct Extent {
   base::Offset end{0};
   std::uint64_t bytes = 0;
-  base::Timestamp time{0};  // of its newest record; without one, of its copy
+  // The segment's largest record timestamp. If it has none, the time of its last upload.
+  base::Timestamp time{0};
 
   friend bool operator==(const Extent&, const Extent&) = default;
 };
@@ -87,33 +98,39 @@ struct Extent {
 struct PageRef {
   ObjectId id;
   base::Offset end{0};
-  std::uint32_t segments = 0;  // with the dropped ones
-  std::uint32_t dropped = 0;   // so many of its first segments have expired
-  std::uint64_t bytes = 0;     // of the others
+  // The number of segments in the page, including the dropped ones.
+  std::uint32_t segments = 0;
+  // The number of segments at the start of the page that have expired.
+  std::uint32_t dropped = 0;
+  // The total size of the segments that have not expired.
+  std::uint64_t bytes = 0;
   base::Timestamp max_timestamp{-1};
   Extent oldest;
 
   friend bool operator==(const PageRef&, const PageRef&) = default;
 };
 
-// A segment's second object.
+// The content of a segment's index object (`.idx`).
 struct Index {
-  std::vector<logstate::AbortedTxn> aborted;  // all that overlap it, wherever their markers lie
-  base::SharedBytes producers;                // a producer snapshot at its end
+  // All aborted transactions that overlap the segment, wherever their abort markers lie.
+  std::vector<logstate::AbortedTxn> aborted;
+  // A snapshot of the producer state at the segment's end.
+  base::SharedBytes producers;
 
   friend bool operator==(const Index&, const Index&) = default;
 };
 
-// A transaction whose marker lies behind the manifest's end.
+// A transaction that is open at the manifest's end: its marker lies at a later offset.
 struct OpenTxn {
   base::ProducerId producer_id{-1};
   base::Offset first_offset{0};
-  bool aborted = false;  // and the indexes of its segments say so
+  // True if the transaction is aborted, and the indexes of its segments say so.
+  bool aborted = false;
 
   friend bool operator==(const OpenTxn&, const OpenTxn&) = default;
 };
 
-// What the manifest names no more, and its leader deletes when it is due.
+// A segment or page that the manifest has stopped using. The leader deletes it at the time `due`.
 struct Garbage {
   enum class Kind : std::int8_t { kSegment = 0, kPage = 1, kPageAndSegments = 2 };
   Kind kind = Kind::kSegment;
@@ -123,75 +140,93 @@ struct Garbage {
   friend bool operator==(const Garbage&, const Garbage&) = default;
 };
 
-// The numbers are frozen.
+// The state of a manifest. The numbers are stored (frozen).
 enum class State : std::int8_t {
   kLive = 0,
-  kOff = 1,        // the topic is tiered no more; only garbage is left
-  kDeleted = 2,    // the topic is deleted; what is still named is about to go
-  kTakenOver = 3,  // `heir` owns the objects; this cluster may only read them
+  // Tiered storage was turned off for the topic. Only garbage is left.
+  kOff = 1,
+  // The topic is deleted. Objects that the manifest still names are about to be deleted.
+  kDeleted = 2,
+  // The cluster in Manifest::heir owns the objects. This cluster may only read them.
+  kTakenOver = 3,
 };
 
 struct Manifest {
-  // Each commit raises the one and draws the other, so that no two versions are equal.
+  // Each commit raises `sequence` and draws a random `nonce`, so that no two versions are equal.
   std::int64_t sequence = 0;
   std::uint64_t nonce = 0;
   State state = State::kLive;
-  std::string heir;  // a cluster id; in the other states see tiering::switches_of()
-  // Of the last leader that wrote it; -1 in one that a restore or a fork has prepared.
+  // In State::kTakenOver, the id of the cluster that has taken over the objects. The other states
+  // keep a number here: see tiering::switches_of().
+  std::string heir;
+  // The epoch of the last leader that wrote the manifest. It is -1 in a manifest that a restore or
+  // a fork has prepared.
   base::LeaderEpoch leader_epoch{-1};
-  base::Timestamp synced{0};  // when it last had all below the last stable offset
+  // When the store last had all records below the last stable offset.
+  base::Timestamp synced{0};
 
-  // For a topic that is newer than the last backup of the metadata.
+  // The topic's name, partition count and settings. A restore needs them for a topic that is newer
+  // than the last backup of the metadata.
   base::TopicName topic;
   std::int32_t partitions = 0;
   std::vector<std::pair<std::string, std::string>> settings;
 
-  base::Offset start{0};  // the log start; the first segments may begin or lie below it
+  // The log start offset. The first segments may begin, or lie entirely, below it.
+  base::Offset start{0};
   base::Offset end{0};
-  bool was_cut = false;  // `end` is where a leader has cut it
-  // Of a compacted log: storage::CompactionMarks when its batches were read.
+  // True if `end` is the offset to which a leader has truncated the manifest.
+  bool was_cut = false;
+  // For a compacted log: its storage::CompactionMarks at the time when its batches were read.
   base::Offset compacted_upto{0};
   base::Offset purged_upto{0};
   base::ProducerId highest_producer_id{-1};
-  std::vector<logstate::EpochEntry> epochs;  // of its batches
+  // The leader epochs of the stored batches.
+  std::vector<logstate::EpochEntry> epochs;
   std::vector<OpenTxn> open;
   // Transactions that were aborted after their records had been copied, as by a restore.
   std::vector<logstate::AbortedTxn> late_aborts;
 
-  std::vector<PageRef> pages;     // oldest first
-  std::vector<Segment> segments;  // behind the pages; the last segment is never in a page
+  // The pages, oldest first.
+  std::vector<PageRef> pages;
+  // The segments that follow those in the pages. The last segment is never in a page.
+  std::vector<Segment> segments;
   std::vector<Garbage> garbage;
 
   [[nodiscard]] std::uint64_t bytes() const;
   [[nodiscard]] std::uint64_t segment_count() const;
   [[nodiscard]] std::size_t inline_bytes() const;
-  // Whether that is one of `pages` or `segments`, wherever it lies. It does not see into pages.
+  // Returns whether `pages` or `segments` has this id, ignoring its prefix. The segments inside
+  // pages are not searched.
   [[nodiscard]] bool names(const ObjectId& id) const;
-  // A topic that begins from it needs a moldau.fork.epoch above this.
+  // Returns the higher of `leader_epoch` and the last batch's epoch. A topic that starts from this
+  // manifest needs a moldau.fork.epoch above it.
   [[nodiscard]] base::LeaderEpoch highest_epoch() const;
   friend bool operator==(const Manifest&, const Manifest&) = default;
 };
 
-// The object by which brokers know that they see the same store.
+// The object that holds the store's random id, by which brokers know that they see the same store.
 struct Marker {
   std::string store_id;
 
   friend bool operator==(const Marker&, const Marker&) = default;
 };
 
-// For Manifest, Page, Index and Marker.
+// Encodes a Manifest, Page, Index, Marker or OwnerRecord.
 template <class T>
 [[nodiscard]] base::SharedBytes encode(const T& object);
-// The error is a clause about "it". What is accepted has ascending offsets and valid homes.
+// Decodes what encode() wrote. The error is a clause that calls the object "it". An accepted object
+// has ascending offsets and valid prefixes in ObjectId::home.
 template <class T>
 [[nodiscard]] std::expected<T, std::string> decode(base::Bytes bytes);
-// By its checksum. If decode() refuses such a manifest, a newer release has written it.
+// Returns whether the bytes are a manifest with a correct checksum. If decode() rejects such a
+// manifest, a newer release has written it.
 [[nodiscard]] bool is_intact_manifest(base::Bytes bytes);
 
-// Fills in each empty `home`. For a manifest or page that is used away from where it lies.
+// Sets each empty ObjectId::home to the prefix. A manifest or page needs this before it is used
+// under another prefix than its own.
 void set_homes(Manifest& manifest, const std::string& prefix);
 void set_homes(Page& page, const std::string& prefix);
-// The entry of a page that has more segments than are dropped.
+// Returns the manifest's entry for a page. The page must have more than `dropped` segments.
 [[nodiscard]] PageRef page_ref(ObjectId id, const Page& page, std::uint32_t dropped = 0);
 
 }  // namespace moldau::tier

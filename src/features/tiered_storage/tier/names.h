@@ -22,9 +22,11 @@ inline constexpr std::string_view kBatchesSuffix = ".log";
 inline constexpr std::string_view kIndexSuffix = ".idx";
 inline constexpr std::string_view kPageSuffix = ".page";
 
-// A cluster id with characters that no key may have is written in hexadecimal.
+// Returns the prefix of all of a cluster's keys. A cluster id with characters that no key may have
+// is written in hexadecimal.
 [[nodiscard]] std::string cluster_prefix(std::string_view cluster_id);
-// The name under which a restore finds the records that this cluster's leaders have set aside.
+// Returns "CLUSTER.rescued", the folder to which this cluster's leaders copy stored records before
+// a manifest drops them. A restore accepts this name in place of a cluster id.
 [[nodiscard]] std::string rescue_folder(std::string_view cluster_id);
 [[nodiscard]] bool is_rescue_folder(std::string_view name);
 [[nodiscard]] std::string marker_key(std::string_view cluster_id);
@@ -34,12 +36,14 @@ inline constexpr std::string_view kPageSuffix = ".page";
 [[nodiscard]] std::string partition_prefix(std::string_view cluster_id,
                                            const base::TopicIdPartition& partition);
 [[nodiscard]] std::string manifest_key(std::string_view prefix);
-// That object holds the prefix whose objects the partition has taken over.
+// Returns the key of the object that records which other prefix the partition at `prefix` has taken
+// over in a restore.
 [[nodiscard]] std::string inheritance_key(std::string_view prefix);
-// `prefix` counts when the id has no home.
+// Returns the key of a segment's object or of a page. `prefix` is used only if id.home is empty.
 [[nodiscard]] std::string object_key(std::string_view prefix, const ObjectId& id,
                                      std::string_view suffix);
-// The id, without a home, in a key that object_key() can have made.
+// Returns the id in a key, with an empty `home`, or nullopt if object_key() cannot have made the
+// key.
 [[nodiscard]] std::optional<ObjectId> parse_object_key(std::string_view key);
 [[nodiscard]] bool is_partition_prefix(std::string_view text);
 

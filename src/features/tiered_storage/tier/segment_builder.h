@@ -1,5 +1,5 @@
-// SegmentBuilder makes a segment's two objects from batches, and follows their producers and leader
-// epochs. Pure; one owner.
+// SegmentBuilder makes a segment's two objects (batches and index) from a log's batches, and tracks
+// their producer state and leader epochs. Pure; one owner.
 #pragma once
 
 #include <cstddef>
@@ -22,30 +22,33 @@ struct BuiltSegment {
   void set_index(const Index& content);
 };
 
-// The producers at the end of the segment that has this index.
+// Returns the producer state at `end`, the end of the segment that has this index.
 [[nodiscard]] std::expected<logstate::ProducerState, std::string> producers_of(const Index& index,
                                                                                base::Offset end);
 
 // Appends the chunk, or joins it to the last one while that is smaller than `chunk_bytes`.
 void add_chunk(std::vector<Chunk>& chunks, const Chunk& next, std::size_t chunk_bytes);
-// In the order of their markers, each once. It drops an entry that reaches beyond an abort marker
-// of its producer: a restore or a fork has ended that transaction sooner than its source did.
+// Sorts the transactions by the offsets of their abort markers, and removes duplicates. It also
+// drops an entry that reaches beyond another abort marker of its producer: a restore or a fork has
+// ended that transaction sooner than its source topic did.
 void sort_aborted(std::vector<logstate::AbortedTxn>& aborted);
 
 class SegmentBuilder {
  public:
-  // It goes on at the manifest's end, where `producers` stand. Both must outlive it, and change
-  // with each call: after a failure they are of no use. With the first own batch of `fork` the
-  // producers change as they do in the log.
+  // Starts a segment at the manifest's end. `producers` is the producer state at that offset. Both
+  // must outlive the builder. Each call changes them, so they are unusable after a failure. At the
+  // first batch that a forked topic wrote itself (see `fork`), the producer state changes as it
+  // does in the log.
   SegmentBuilder(Manifest& manifest, logstate::ProducerState& producers, logstate::ForkEpochs fork,
                  std::size_t chunk_bytes);
 
-  // Whole batches that end above end().
+  // Adds complete batches, each of which must end above end().
   [[nodiscard]] std::expected<void, std::string> add(const base::SharedBytes& batches);
   [[nodiscard]] std::size_t bytes() const { return batches_.size(); }
   [[nodiscard]] base::Offset end() const { return end_; }
 
-  // Appends the segment to the manifest. `aborted`: all that overlap it. Only after a batch.
+  // Appends the segment to the manifest and returns its objects. `aborted` must list all aborted
+  // transactions that overlap the segment. At least one batch must have been added.
   [[nodiscard]] BuiltSegment finish(ObjectId id, std::vector<logstate::AbortedTxn> aborted,
                                     base::Timestamp now);
 

@@ -1,5 +1,7 @@
-// The file moldau.tier-home says where a broker ran when it last could change the store. A copy of
-// a stopped cluster has the newest step, so only this tells it from a restart. Loop 0.
+// BrokerLocation keeps the file moldau.tier-home, which records the identity and path of the
+// metadata directory and the broker's addresses from when the broker last could change the store. A
+// copy of a stopped cluster's disks agrees with the store's owner record, so only this file
+// distinguishes such a copy from a restart. Loop 0.
 #pragma once
 
 #include <cstdint>
@@ -11,19 +13,24 @@ namespace moldau::broker {
 
 class TierHome {
  public:
-  // Some file systems change the identity of files, and some restarts change the address. Neither
-  // may stop the backup, so only both together make a copy.
+  // Says how the broker's location differs from the file: kNewDisk if the file is missing or
+  // unreadable, kOtherFiles for another identity of the directory, kOtherPlace for another path or
+  // address. Some file systems change the identity of files, and some restarts change the address.
+  // Neither may stop the backup, so only both together (kCopiedToOtherPlace) prove a copy.
   enum class Move : std::uint8_t { kNone, kNewDisk, kOtherFiles, kOtherPlace, kCopiedToOtherPlace };
 
   explicit TierHome(BrokerServices& broker) : broker_(&broker) {}
 
-  // Once, when the broker is registered.
+  // Reads the file and compares it with the present location. Call it once, when the broker is
+  // registered.
   rt::Task<> load();
-  // Since the last save(), in this run or an earlier one.
+  // Returns how the location has changed since the last save(), in this run or an earlier one.
   [[nodiscard]] Move move() const { return move_; }
-  // This broker has been here while the cluster was in no doubt.
+  // Returns true if this broker has run at this location while the cluster's deletions were not on
+  // hold, which shows that the cluster is no copy.
   [[nodiscard]] bool vouches() const { return vouches_; }
-  // Writes the file if it differs. A failure is logged, and the next call tries again.
+  // Writes the file if its content differs. `held` says that the cluster's deletions are on hold. A
+  // failure is logged, and the next call tries again.
   rt::Task<> save(bool held);
 
  private:
@@ -31,7 +38,8 @@ class TierHome {
 
   BrokerServices* broker_;
   std::string text_;
-  std::string listeners_;  // the end of the file
+  // The checksums of the single listeners, which form the end of the file.
+  std::string listeners_;
   std::string saved_;
   bool vouches_ = false;
   Move move_ = Move::kNewDisk;

@@ -1,5 +1,5 @@
-// The RemoteStorage of a loop, and how the parts of tiered storage find what is behind the core's
-// interfaces. Each function is called on the loop of its argument.
+// Creates the RemoteStorage of a loop, and lets the parts of tiered storage find the objects behind
+// the broker's interfaces. Call each function on the loop of its argument.
 #pragma once
 
 #include <memory>
@@ -11,11 +11,11 @@ namespace moldau::broker {
 
 [[nodiscard]] std::unique_ptr<RemoteStorage> make_loop_tier(ReplicaManager& replicas);
 
-// Made at the first call, when storage is open.
+// Returns the loop's TieredPartitions. The first call creates it, and needs storage to be open.
 [[nodiscard]] TieredPartitions& tiered_partitions_of(const ReplicaManager& replicas);
-// Null while this broker's tier is off, and before the features have started.
+// Returns null while tiered storage is off on this broker, and before the features have started.
 [[nodiscard]] tiering::Tier* find_tier(const ReplicaManager& replicas);
-// Null unless the topic is tiered, and the log is open.
+// Returns the partition's TieredLog, or null unless the topic is tiered and its log is open.
 [[nodiscard]] tiering::TieredLog* find_tiered_log(const Partition& partition);
 
 }  // namespace moldau::broker

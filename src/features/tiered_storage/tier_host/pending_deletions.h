@@ -1,7 +1,7 @@
-// PendingDeletions has the deleted topics that the store has not been told of. That the metadata
-// lacks a topic proves no deletion: it also lacks the topics of an earlier cluster with this id,
-// which a restore needs. It has notes of only the newest deletions, and of none under an older
-// controller, so the ids are also kept in a file. Loop 0.
+// PendingDeletions holds the ids of deleted topics whose deletion is not recorded in the store yet.
+// A topic's absence from the metadata does not prove a deletion: the metadata also lacks the topics
+// of an earlier cluster with this id, which a restore needs. The metadata lists only the newest
+// deletions, and none under an older controller, so the ids are also kept in a file. Loop 0.
 #pragma once
 
 #include <cstddef>
@@ -26,7 +26,8 @@ class PendingDeletions {
   void add(const base::TopicId& topic);
   void remove(const base::TopicId& topic);
 
-  // The first call adds the topics of the file. After a failure, the next call tries again.
+  // Writes the ids to the file if they have changed. The first call first adds the ids that the
+  // file has. After a failure, the next call tries again.
   rt::Task<> save();
 
  private:
@@ -37,7 +38,8 @@ class PendingDeletions {
   std::string path_;
   std::set<base::TopicId> topics_;
   bool loaded_ = false;
-  bool changed_ = false;  // since the last write began
+  // True if `topics_` has changed since the last write began.
+  bool changed_ = false;
   bool failing_ = false;
   bool overflowed_ = false;
   rt::Mutex saving_;

@@ -1,6 +1,7 @@
-// StoreProof shows that a broker sees the cluster's store. The store has a marker with a random id,
-// and the metadata has the same id as moldau.tier.id. The first broker writes both. So an empty or
-// another store is never taken for one that has lost its manifests. Loop 0.
+// StoreProof verifies that a broker sees the cluster's object store. The store has a marker object
+// with a random id, and the metadata has the same id as moldau.tier.id. The first broker writes
+// both. So an empty store, or another one, is never mistaken for a store that has lost its
+// manifests. Loop 0.
 #pragma once
 
 #include <expected>
@@ -17,19 +18,22 @@ class StoreProof {
  public:
   explicit StoreProof(BrokerServices& broker) : broker_(&broker) {}
 
-  // Empty when the marker is the cluster's; else a clause that says why reading is impossible.
+  // Returns an empty string if the store's marker is this cluster's. Otherwise it returns a clause
+  // that says why the store cannot be read.
   [[nodiscard]] rt::Task<std::string> check_marker(rt::StopToken token);
-  // The same for writing, after check_marker(). It uses the store only until that has worked.
+  // Returns an empty string if the store honours conditional writes, and otherwise a clause that
+  // says why it cannot be written. Call it after check_marker(). Once the probe has passed, further
+  // calls do not use the store.
   [[nodiscard]] rt::Task<std::string> check_conditions(rt::StopToken token);
-  // The last check_conditions() has failed for lack of space.
+  // Returns true if the last check_conditions() failed for lack of space.
   [[nodiscard]] bool found_full() const { return found_full_; }
-  // moldau.tier.id; empty when it is not set.
+  // Returns moldau.tier.id, or an empty string if it is not set.
   [[nodiscard]] std::string wanted_id() const;
 
  private:
   using Step = std::expected<std::string, std::string>;
   [[nodiscard]] objects::Store& store() const;
-  // The id in the marker; empty when there is none.
+  // Returns the id in the store's marker, or an empty string if there is no marker.
   [[nodiscard]] rt::Task<Step> read_id(rt::StopToken token);
   [[nodiscard]] rt::Task<Step> found_store(rt::StopToken token);
 

@@ -1,5 +1,5 @@
-// The feature that gives partitions their remote logs, proves the store, deletes the objects of
-// deleted topics, and reports.
+// Creates the broker feature that gives partitions their remote logs, verifies the object store,
+// deletes the objects of deleted topics, and reports health and metrics.
 #pragma once
 
 #include <memory>

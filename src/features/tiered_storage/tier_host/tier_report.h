@@ -1,4 +1,4 @@
-// What the tiered partitions of a broker say about themselves, as findings and metrics.
+// TierReport collects the status of a broker's tiered partitions as health findings and metrics.
 #pragma once
 
 #include <cstdint>
@@ -12,16 +12,17 @@
 namespace moldau::broker {
 
 struct TierReport {
-  // Of the partitions that this broker leads.
+  // The totals over those partitions of a topic that this broker leads.
   struct Topic {
     std::uint64_t stored_bytes = 0;
     std::uint64_t stored_segments = 0;
     std::uint64_t uncopied_bytes = 0;
-    base::Duration uncopied_for{0};  // the longest
+    // The longest time for which a partition's records have waited for their upload.
+    base::Duration uncopied_for{0};
   };
   using Failures = std::map<objects::Error::Kind, std::uint64_t>;
 
-  // On the loop of those partitions.
+  // Adds the partitions of one loop. Call it on that loop.
   void add(TieredPartitions& partitions);
   [[nodiscard]] MetricFamilies metrics(bool usable) const;
 

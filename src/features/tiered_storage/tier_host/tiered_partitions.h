@@ -1,6 +1,7 @@
-// Joins the partitions of one loop to tiering: it tells each TieredLog what its partition is, and
-// has it visit the store in turn. It exists only on a broker whose tier is on, or that has a
-// replica of a tiered topic. One loop.
+// TieredPartitions connects the partitions of one loop to tiered storage. It passes each
+// partition's role and settings to its TieredLog, and schedules its copy cycles ("visits" to the
+// store). It exists only on a broker that has tiered storage on, or a replica of a tiered topic.
+// One loop.
 #pragma once
 
 #include <functional>
@@ -20,7 +21,7 @@ namespace moldau::broker {
 
 class TieredPartitions;
 
-// Of a partition whose log is open. The partition owns it.
+// The RemoteLog of a partition whose log is open. The partition owns it.
 class TieredPartition final : public RemoteLog {
  public:
   TieredPartition(TieredPartitions& all, Partition& partition, Owner& owner);
@@ -57,14 +58,16 @@ class TieredPartition final : public RemoteLog {
   Partition* partition_;
   Owner* owner_;
   tiering::TieredLog log_;
-  base::LeaderEpoch checked_in_{-1};  // the last epoch in which it was found fit to lead
+  // The last leader epoch in which check_before_leading() allowed this replica to lead.
+  base::LeaderEpoch checked_in_{-1};
   bool closed_ = false;
   bool visiting_ = false;
   bool again_ = false;
   bool caught_up_ = false;
   base::Offset log_start_;
   base::Instant due_;
-  std::optional<base::Backoff> backoff_;  // from a failure until the next success
+  // Paces the retries from a failed copy cycle until the next success.
+  std::optional<base::Backoff> backoff_;
 };
 
 class TieredPartitions {
@@ -74,11 +77,13 @@ class TieredPartitions {
   [[nodiscard]] ReplicaManager& replicas() const { return *replicas_; }
   [[nodiscard]] tiering::Tier& tier() { return tier_; }
   void update(config::TierSettings settings, tiering::Trouble trouble);
-  // Also those whose tier was turned off, in order of their ids.
+  // Calls `visit` for each partition in the order of their ids, including partitions whose tiered
+  // storage was turned off.
   void for_each(const std::function<void(TieredPartition&)>& visit) const;
-  // Topics whose deletion has removed a tiered partition of this loop since the last call.
+  // Returns the topics whose deletion has removed a tiered partition of this loop since the last
+  // call.
   [[nodiscard]] std::set<base::TopicId> take_deleted() { return std::exchange(deleted_, {}); }
-  // After the partitions have stopped.
+  // Stops the timer and the downloads. Call it after the partitions have stopped.
   rt::Task<> stop();
 
  private:
@@ -100,9 +105,11 @@ class TieredPartitions {
   ThrottlePace copy_pace_;
   ThrottlePace fetch_pace_;
   tiering::Tier tier_;
-  std::map<base::TopicIdPartition, TieredPartition*> partitions_;  // until they stop
+  // A partition stays in this map until it stops.
+  std::map<base::TopicIdPartition, TieredPartition*> partitions_;
   std::set<base::TopicId> deleted_;
-  rt::Scope scope_;  // last: its frames use the members above
+  // Declared last, because its coroutines use the members above.
+  rt::Scope scope_;
 };
 
 }  // namespace moldau::broker

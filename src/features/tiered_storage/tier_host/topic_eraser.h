@@ -1,6 +1,6 @@
-// TopicEraser deletes the objects of deleted topics. It notes each topic in the store, and from
-// then on any broker can finish the work. A fork that never became a topic counts as deleted. Loop
-// 0.
+// TopicEraser deletes the objects of deleted topics. It first writes a deletion note for each topic
+// to the store, and from then on any broker can finish the work. A fork whose objects were copied
+// but whose topic was never created counts as deleted. Loop 0.
 #pragma once
 
 #include <cstdint>
@@ -20,10 +20,11 @@ class TopicEraser {
   TopicEraser(BrokerServices& broker, PendingDeletions& pending, rt::StopToken token)
       : broker_(&broker), pending_(&pending), limit_{.token = token} {}
 
-  // Only in a store that is proven. A topic that fails does not keep the others from it.
+  // Writes the pending deletion notes, and deletes the objects of the noted topics. Call it only
+  // after the store is verified. A failure of one topic does not stop the others.
   [[nodiscard]] rt::Task<objects::Result<void>> erase();
-  // For a store that is too full to take a note or a manifest: it deletes some segments of deleted
-  // topics without them. True if it has deleted any.
+  // Deletes some segments of deleted topics in a store that is too full to accept a deletion note
+  // or a manifest. Returns true if it has deleted any.
   [[nodiscard]] rt::Task<objects::Result<bool>> make_room();
   [[nodiscard]] bool has_unerased() const { return has_unerased_; }
 
@@ -45,7 +46,8 @@ class TopicEraser {
   BrokerServices* broker_;
   PendingDeletions* pending_;
   objects::Limit limit_;
-  std::map<base::TopicId, base::Instant> erased_;  // once, at that time
+  // When each topic was first erased. A second pass follows, for uploads that arrive late.
+  std::map<base::TopicId, base::Instant> erased_;
   bool has_unerased_ = false;
   base::Instant forks_due_;
 };

@@ -1,6 +1,8 @@
-// Which deleted records the store still has. Each debt follows from what is stored: the topic's
-// switches in the metadata, and the log's start and marks of compaction, held against those of the
-// manifest. So no restart, election or change of settings forgets one. One loop.
+// Finds the records that are deleted from a topic but are still in the store, which is called a
+// debt. Each debt follows from stored state: the manifest is compared with the log's start offset
+// and compaction progress, and with the metadata's count of how often tiered storage was turned off
+// for the topic (its "switches"). So no restart, election or change of settings forgets a debt. One
+// loop.
 #pragma once
 
 #include <cstdint>
@@ -15,30 +17,36 @@ namespace moldau::tiering {
 inline constexpr std::string_view kRemovedTierDebt =
     "its tier was turned off, and the store may still have the records from before";
 
-// The metadata::tier_switches() that the manifest's leaders have seen.
+// Returns the highest metadata::tier_switches() that the manifest's leaders have seen.
 [[nodiscard]] std::int64_t switches_of(const tier::Manifest& manifest);
 void raise_switches(tier::Manifest& manifest, std::int64_t switches);
-// The tier was turned off since the manifest was written, although it may be on again.
+// Returns true if tiered storage was turned off for the topic since the manifest was written,
+// although it may be on again.
 [[nodiscard]] bool is_of_removed_tier(const tier::Manifest& manifest, std::int64_t switches);
 
-// Whether the whole log is on the disk, and compacted further than the manifest, whatever its
-// policy is now.
+// Returns whether the whole log is on the local disk and is compacted further than the manifest,
+// whatever its cleanup.policy is now.
 [[nodiscard]] bool is_compacted_further(const storage::Log& log, const tier::Manifest& stored);
-// Whether it also has all that is needed to replace the objects.
+// Returns whether is_compacted_further() holds and the log has lost none of the stored records, so
+// that it can replace the objects.
 [[nodiscard]] bool is_cleaner_than(const storage::Log& log, const tier::Manifest& stored);
-// Whether the log has lost stored records, and reading them back would revive deleted ones for
-// good: the store lacks a tombstone that is purged, or no cleaner would remove them again.
+// Returns whether the log has lost stored records that it must not download, because deleted
+// records would come back for good: the store lacks a tombstone that is purged, or no cleaner would
+// remove them again.
 [[nodiscard]] bool cannot_mend_from(const storage::Log& log, const tier::Manifest& stored);
 
-// As a clause; empty when nothing is owed.
+// Returns a clause that says which deleted records the store still has, or an empty string if it
+// has none.
 [[nodiscard]] std::string debt_of(const storage::Log& log, const tier::Manifest& stored,
                                   std::int64_t switches);
 
-// Manifests stay when their records are deleted.
+// Returns whether all objects under the prefix are manifests, which stay when their records are
+// deleted.
 [[nodiscard]] rt::Task<Result<bool>> has_only_manifests(objects::Store* store, std::string prefix,
                                                         objects::Limit limit);
 
-// The note stays in the store until all objects of the topic are erased.
+// Writes the object that asks any broker to delete the topic's objects. It stays in the store until
+// all of them are deleted.
 [[nodiscard]] rt::Task<Result<void>> note_deletion(objects::Store* store, std::string cluster_id,
                                                    base::TopicId topic, objects::Limit limit);
 

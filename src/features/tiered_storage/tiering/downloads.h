@@ -1,5 +1,6 @@
-// Downloads is a loop's cache of chunks, pages and indexes. Asking for one never waits: it begins a
-// download that outlives whoever asked, and tells him when it has ended. One loop.
+// Downloads is a loop's cache of chunks, pages and indexes from the store. A lookup never waits: on
+// a miss it starts a download that outlives the caller, and notifies the caller when the download
+// has ended. One loop.
 #pragma once
 
 #include <cstddef>
@@ -16,7 +17,7 @@
 
 namespace moldau::tiering {
 
-// A partition that downloads.
+// The interface of a partition that requests downloads.
 class Downloader {
  public:
   virtual ~Downloader() = default;
@@ -27,10 +28,12 @@ class Downloader {
 
 struct Download {
   bool ended = false;
-  bool ahead = false;  // nobody had asked for it when it began
+  // True if the download began as read-ahead, before any reader needed it.
+  bool ahead = false;
   base::Instant ended_at;
-  base::Instant kept_until;  // nothing takes its place before
-  // When it has ended, one of these.
+  // The entry is not evicted before this time.
+  base::Instant kept_until;
+  // Once the download has ended, one of the following four members is set.
   std::optional<objects::Error> error;
   base::SharedBytes chunk;
   std::shared_ptr<const tier::Page> page;
@@ -41,33 +44,37 @@ class Downloads {
  public:
   struct Counters {
     std::uint64_t bytes = 0;
-    std::uint64_t hits = 0;    // reads that found their first chunk
-    std::uint64_t misses = 0;  // chunks that a read had to wait for
+    // The number of reads that found their first chunk in the cache.
+    std::uint64_t hits = 0;
+    // The number of chunks that a read had to wait for.
+    std::uint64_t misses = 0;
     std::map<objects::Error::Kind, std::uint64_t> failures;
   };
   using Asker = std::shared_ptr<Downloader>;
 
   Downloads(rt::Loop& loop, std::size_t bytes_max, Pace& pace);
 
-  // Null when the cache has no room now. The result holds until the next call. What is only wanted
-  // `ahead` leaves room for others, and its end is told to nobody.
+  // Returns the cache's entry and starts its download if needed, or returns null if the cache has
+  // no room now. The pointer is valid until the next call. With `ahead` the request is read-ahead:
+  // it leaves room for other entries, and nobody is notified of its end.
   [[nodiscard]] Download* chunk(const Asker& asker, const tier::Segment& segment, std::size_t chunk,
                                 bool ahead);
   [[nodiscard]] Download* page(const Asker& asker, const tier::PageRef& page, bool ahead);
   [[nodiscard]] Download* index(const Asker& asker, const tier::Segment& segment, bool ahead);
 
-  // How far one reader may download ahead.
+  // Returns how many bytes one reader may download ahead.
   [[nodiscard]] std::size_t window_bytes() const;
   [[nodiscard]] std::size_t bytes() const { return chunks_.bytes + lists_.bytes; }
   [[nodiscard]] Counters& counters() { return counters_; }
-  // For other tasks that outlive their partition.
+  // Returns the scope of the downloads, for other tasks that outlive their partition.
   [[nodiscard]] rt::Scope& scope() { return scope_; }
 
  private:
   struct Key {
     base::TopicIdPartition partition;
     std::uint64_t nonce = 0;
-    std::int64_t part = 0;  // a chunk's number, or one of the constants in downloads.cc
+    // The number of a chunk, or the constant in downloads.cc for a page or an index.
+    std::int64_t part = 0;
 
     friend auto operator<=>(const Key&, const Key&) = default;
   };
@@ -76,11 +83,13 @@ class Downloads {
     std::size_t bytes = 0;
     std::vector<std::weak_ptr<Downloader>> askers;
   };
-  // Pages and indexes have a pool of their own, so that chunks do not push out what leads to them.
+  // Pages and indexes have a pool of their own, so that chunks do not evict the entries that lead
+  // to them.
   struct Pool {
     std::size_t bytes_max = 0;
     std::size_t bytes = 0;
-    std::list<Entry> entries;  // the least recently used first
+    // The least recently used entry comes first.
+    std::list<Entry> entries;
     std::map<Key, std::list<Entry>::iterator> by_key;
   };
   struct Place {
@@ -101,7 +110,8 @@ class Downloads {
   Pool chunks_;
   Pool lists_;
   Counters counters_;
-  rt::Scope scope_;  // last: its frames use the members above
+  // Declared last, because its coroutines use the members above.
+  rt::Scope scope_;
 };
 
 }  // namespace moldau::tiering

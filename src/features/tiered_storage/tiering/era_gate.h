@@ -1,5 +1,6 @@
-// EraGate is the store as a broker's partitions and jobs see it: reads pass, and writes and
-// deletions pass only while this cluster may change the store. One loop.
+// EraGate wraps the object store for a broker's partitions and jobs. Reads always pass. Writes and
+// deletions pass only while this cluster owns the store, so that a cluster on a copy of its disks
+// changes nothing (docs/internals/eras.md). One loop.
 #pragma once
 
 #include <optional>
@@ -18,7 +19,8 @@ struct StoredEra {
   tier::EraMark mark;
   objects::Version version;
 };
-// Nothing when the store has the cluster's marker, and no mark of that chain.
+// Reads the owner record of a chain of eras. Returns nullopt if the store has the cluster's marker
+// (its id object), but no such record.
 [[nodiscard]] rt::Task<Result<std::optional<StoredEra>>> read_era(objects::Store* store,
                                                                   std::string cluster_id,
                                                                   base::Uuid chain,

@@ -1,4 +1,4 @@
-// What a log does about the producers of batches that it has from the store, before it leads: after
+// Cleans up the producer state that a log has taken from the store, before its replica leads: after
 // a restore, a fork, a lost disk, or a start on older disks. One loop.
 #pragma once
 
@@ -8,13 +8,17 @@
 namespace moldau::tiering {
 
 struct Inheritance {
-  bool all_in_store = false;  // the log has nothing behind the manifest's end
-  bool just_begun = false;    // from the store, in this look
-  bool unnoticed = false;     // the controller took the replica for complete
+  // True if the log has no record beyond the manifest's end.
+  bool all_in_store = false;
+  // True if the log was rebuilt from the store in this check before leading.
+  bool just_begun = false;
+  // True if the controller took the replica for complete.
+  bool unnoticed = false;
 };
 
-// Aborts the transactions whose markers will never come. Where the coordinators may have gone back,
-// it also forgets the producers of transactions, whose epochs will be given out again.
+// Aborts the open transactions whose markers will never come. Where the transaction coordinators
+// may have been rolled back, it also forgets the transactional producers, whose epochs will be
+// given out again.
 [[nodiscard]] rt::Task<Result<void>> settle_producers(rt::Loop* loop, storage::Log* log,
                                                       const Facts* facts, Inheritance inheritance,
                                                       rt::StopToken token);

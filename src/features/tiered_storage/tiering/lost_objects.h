@@ -1,5 +1,5 @@
-// What a partition needs to go on when the store has lost or damaged some of its objects. A store
-// that is away or refuses a request has lost nothing: that stays an error. One loop.
+// Lets a partition continue when some of its objects in the store are missing or damaged. A store
+// that is unreachable or rejects a request has lost nothing, so that stays an error. One loop.
 #pragma once
 
 #include <optional>
@@ -10,36 +10,39 @@
 
 namespace moldau::tiering {
 
-// The end of the segment or page with this offset, if the records there cannot be read.
+// If the records at this offset cannot be read, returns the end of their segment or page. Otherwise
+// it returns nullopt.
 [[nodiscard]] rt::Task<Result<std::optional<base::Offset>>> end_of_loss(
     const Archive* archive, const tier::Manifest* manifest, base::Offset offset);
 
-// The producers at the manifest's end. Without the last index they follow from an earlier one and
-// the batches since. Without those batches the result has every open transaction, and lacks the
-// sequence numbers that are not known, as if their producers had expired.
+// Returns the producer state at the manifest's end. If the last index is lost, it replays the
+// batches since an earlier index. If those batches are lost too, the result has every open
+// transaction but lacks the unknown sequence numbers, as if their producers had expired.
 [[nodiscard]] rt::Task<Result<logstate::ProducerState>> producers_at_end(
     const Archive* archive, const tier::Manifest* manifest, logstate::ForkEpochs fork);
 
-// An offset at which a log can begin, since the producers there are known.
+// An offset at which a local log can start, because the producer state there is known.
 struct Border {
   base::Offset offset{0};
   logstate::ProducerState producers;
 };
 
-// The end of the first segment that reaches `least`. Without its index, the manifest's end.
+// Returns the end of the first segment that reaches `least`, or the manifest's end if that
+// segment's index is lost.
 [[nodiscard]] rt::Task<Result<Border>> border_from(const Archive* archive,
                                                    const tier::Manifest* manifest,
                                                    base::Offset least, logstate::ForkEpochs fork);
 
-// The batches from `from` on, which only a disk still has.
+// The batches from the offset `from` on, which only a replica's disk still has.
 struct LocalTail {
   base::Offset from{INT64_MAX};
   base::SharedBytes batches = {};
 };
 
-// Yields the offsets that cannot be read in the segment or page at range.from, or the range itself
-// if it lies behind the manifest's end. With `commits`, readers pass over them from then on.
-// Earlier losses have to be given up first. A segment keeps the tail's batches.
+// Returns the offsets that cannot be read in the segment or page at range.from, or the range itself
+// if it lies beyond the manifest's end. With `commits`, it changes the manifest so that readers
+// skip those offsets. Earlier losses have to be given up first. A rewritten segment keeps the
+// batches of `tail`.
 [[nodiscard]] rt::Task<Result<std::vector<storage::OffsetRange>>> give_up(
     const Archive* archive, storage::OffsetRange range, bool commits, LocalTail tail = {});
 

@@ -1,5 +1,6 @@
-// What a partition asks about the cluster that has written the store, when its own cluster may run
-// on an older copy of the disks. Any loop.
+// A cluster may run on an older copy of the disks of the cluster that wrote the store, its
+// original. Through this interface a partition asks about that original before it takes records
+// from the store. Any loop.
 #pragma once
 
 #include "base/ids.h"
@@ -15,26 +16,33 @@ class Original {
  public:
   struct Topic {
     base::TopicId id;
-    config::Values written_with;  // the settings in a manifest, which may be newer than a backup
+    // The topic's settings in a manifest, which may be newer than those in a backup.
+    config::Values written_with;
   };
 
-  // A log that has less than a manifest of the original.
+  // Describes a local log that has fewer records than a manifest of the original.
   struct Resumption {
     base::TopicIdPartition id;
     tier::Manifest manifest;
-    base::Offset from{0};  // the log has the manifest's batches below it
+    // Below this offset, the log has the manifest's batches.
+    base::Offset from{0};
     bool in_transaction = false;
-    bool unnoticed = false;  // its disk has gone back, and lacks no step of the era
+    // True if the log's disk was rolled back, although the cluster's era lacks no step and so does
+    // not show it.
+    bool unnoticed = false;
   };
 
   virtual ~Original() = default;
 
-  // Fails while this cluster's older rules would expose or delete the store's newer records.
+  // Fails while this cluster's older ACLs, users or settings would expose or delete the store's
+  // newer records.
   virtual rt::Task<objects::Result<void>> check_rules(rt::Loop* loop, Topic topic) = 0;
-  // How far it may go on: as far as `moldau tier restore` would, and at least to `from`. If an
-  // unnoticed log shows that the cluster has gone back, it begins an era as a copy, and fails.
+  // Returns the offset up to which the log may take records from the store: as far as `moldau tier
+  // restore` would, and at least to log.from. If an `unnoticed` log shows that the cluster was
+  // rolled back, the call begins an era as a copy, and fails.
   virtual rt::Task<objects::Result<base::Offset>> end_for(rt::Loop* loop, Resumption log) = 0;
-  // Whether older settings may have deleted from the disks what the original has kept.
+  // Returns whether this cluster's older settings may have deleted records from its disks that the
+  // original has kept.
   virtual rt::Task<objects::Result<bool>> has_kept_more(rt::Loop* loop, Topic topic) = 0;
 };
 

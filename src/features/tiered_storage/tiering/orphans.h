@@ -1,5 +1,6 @@
-// An orphan is an object that no manifest names. Only committed batches are uploaded, so it may be
-// the last copy of acknowledged records. These calls tell by its batches. One loop.
+// An orphan is an object in the store that no manifest names. Only committed batches are uploaded,
+// so an orphan may be the last copy of acknowledged records. These functions find that out by
+// comparing its batches. One loop.
 #pragma once
 
 #include <optional>
@@ -12,8 +13,10 @@ namespace moldau::tiering {
 
 struct Orphan {
   tier::ObjectId id;
-  std::vector<record::BatchView> batches;  // the intact ones, ascending
-  std::vector<std::size_t> breaks;         // the places of those that follow a damaged one
+  // The intact batches, in the order of their offsets.
+  std::vector<record::BatchView> batches;
+  // The positions in `batches` of those batches that follow a damaged one.
+  std::vector<std::size_t> breaks;
   bool is_damaged = false;
 
   [[nodiscard]] base::Offset end() const {
@@ -21,21 +24,21 @@ struct Orphan {
   }
 };
 
-// Of the keys, those of batches, each with its home.
+// Returns the ids of those keys that name batches (`.log`), each with its prefix in `home`.
 [[nodiscard]] std::vector<tier::ObjectId> segments_among(const std::vector<std::string>& keys);
 
-// One that is gone has no batches.
+// Downloads and parses an orphan. If the object is gone, the result has no batches.
 [[nodiscard]] rt::Task<Result<Orphan>> read_orphan(const Archive* archive, tier::ObjectId id);
 
-// The first offset from `from` on at which the orphan has a batch that the manifest's objects do
-// not yield. What compaction has removed from them does not count; below `cleaned_upto` the caller
-// knows that to be the cause.
+// Returns the first offset from `from` on at which the orphan has a batch that cannot be read from
+// the manifest's objects, or nullopt. Batches that compaction has removed from those objects do not
+// count. Below `cleaned_upto`, the caller knows compaction to be the cause.
 [[nodiscard]] rt::Task<Result<std::optional<base::Offset>>> first_lacking(
     const Archive* archive, const tier::Manifest* manifest, const Orphan* orphan, base::Offset from,
     base::Offset cleaned_upto = base::Offset(0));
 
-// Whether the manifest's objects have the very batches that the orphan has from `from` to the
-// manifest's end. The manifest may be of any log.
+// Returns whether the manifest's objects have exactly the batches that the orphan has between
+// `from` and the manifest's end. The manifest may belong to any log.
 [[nodiscard]] rt::Task<Result<bool>> has_copies(const Archive* archive,
                                                 const tier::Manifest* manifest,
                                                 const Orphan* orphan, base::Offset from);

@@ -1,4 +1,4 @@
-// A limit of bytes a second that all loops of a node share.
+// Pace is a throttle in bytes per second that all loops of a node share.
 #pragma once
 
 #include <cstddef>
@@ -10,7 +10,7 @@ namespace moldau::tiering {
 
 class Pace {
  public:
-  // Returns when so many bytes may move, or when the token stops.
+  // Returns when this many bytes may be transferred, or when the token is stopped.
   [[nodiscard]] virtual rt::Task<> admit(std::size_t bytes, rt::StopToken token) = 0;
 
  protected:

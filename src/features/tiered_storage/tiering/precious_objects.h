@@ -1,4 +1,5 @@
-// Objects that may be the last copy of records, and must be neither replaced nor swept.
+// Checks for objects that may be the last copy of records, and so must be neither replaced nor
+// deleted as orphans.
 #pragma once
 
 #include "storage/log.h"
@@ -6,22 +7,24 @@
 
 namespace moldau::tiering {
 
-// For a partition without a manifest: an error if it has an object from this offset on. A leader
-// commits a manifest before its first upload, so the manifest is lost, and the objects are no
-// orphans.
+// Fails if a partition without a manifest has an object that starts at or above `from`. A leader
+// commits a manifest before its first upload, so the manifest is then lost, and the objects are not
+// leftovers of failed uploads.
 [[nodiscard]] rt::Task<Result<void>> check_has_no_objects(objects::Store* store, std::string prefix,
                                                           base::Offset from, objects::Limit limit);
 
-// Whether the log has lost records that the store may have.
+// Returns whether the log has lost records that the store may have.
 [[nodiscard]] bool has_lost_part_of(const storage::Log& log, const tier::Manifest& stored);
-// Whether the store has the whole of a compacted log, which stays on the disk.
+// Returns whether the log is compacted and entirely on the local disk, so that its objects in the
+// store serve only as a backup.
 [[nodiscard]] bool is_backup(const storage::Log& log);
-// Whether such a log has lost records that its backup may have.
+// Returns whether is_backup() holds and the log has lost records that its backup may have.
 [[nodiscard]] bool is_worse_than_backup(const storage::Log& log, const tier::Manifest& stored);
-// Reads the segments that begin below the offset. kAbsent or kRefused: one is missing or damaged.
+// Downloads and verifies the segments that begin below `upto`. The error kAbsent or kRefused means
+// that one is missing or damaged.
 [[nodiscard]] rt::Task<Result<void>> read_below(const Archive* archive,
                                                 const tier::Manifest* stored, base::Offset upto);
-// Whether trying again is of no use.
+// Returns whether the error is one that a retry will not cure: kAbsent or kRefused.
 [[nodiscard]] bool is_lasting(const objects::Error& error);
 
 }  // namespace moldau::tiering

@@ -1,6 +1,6 @@
-// RemoteView reads a partition's records from the store, by the newest manifest that it has seen.
-// Each question is tried with what the cache has, and again after each download. It loads the
-// manifest anew when that ends too early, or names an object that is gone. One loop.
+// RemoteView reads a partition's records from the store, using the newest manifest that it has
+// seen. It tries each request against the download cache, and again after each download. It reloads
+// the manifest when that ends too early, or names an object that is gone. One loop.
 #pragma once
 
 #include <functional>
@@ -20,17 +20,17 @@ class RemoteView final : public storage::RemotePart,
                          public Downloader,
                          public std::enable_shared_from_this<RemoteView> {
  public:
-  // `arrived` is called after each download that a read has asked for, until close(). The log must
-  // live until then.
+  // Until close(), `arrived` is called after each download that a read has requested. The log must
+  // live until close().
   RemoteView(Tier& tier, base::TopicIdPartition id, const storage::Log& log,
              std::function<void()> arrived);
 
-  // It keeps the one that it has, if that is newer.
+  // Makes reads use this manifest, unless the view already has a newer one.
   void publish(std::shared_ptr<const tier::Manifest> manifest);
   void forget() { manifest_.reset(); }
-  // Reads fail from now on.
+  // Makes all further reads fail.
   void close();
-  // Of the last read, if that failed a short while ago.
+  // Returns the error of the last read if that read failed recently, and otherwise an empty string.
   [[nodiscard]] std::string last_error() const;
 
   rt::Task<storage::Result<storage::ReadResult>> read(storage::ReadRequest request,
@@ -50,7 +50,7 @@ class RemoteView final : public storage::RemotePart,
   void download_ended() override;
 
  private:
-  // The error is empty while a download is awaited.
+  // The result of one attempt. An empty error means that the attempt waits for a download.
   template <class T>
   using Step = std::expected<T, std::string>;
   using SegmentRef = std::shared_ptr<const tier::Segment>;
@@ -59,7 +59,7 @@ class RemoteView final : public storage::RemotePart,
   template <class T>
   rt::Task<storage::Result<T>> complete(std::function<Step<T>()> attempt, base::Duration timeout);
   [[nodiscard]] std::unexpected<storage::Error> failed(std::string why);
-  // The store has responded, and does not have what is needed.
+  // Returns an error, and remembers it as one where the store has responded but lacks the data.
   [[nodiscard]] std::unexpected<std::string> lacking(std::string why);
   [[nodiscard]] std::unexpected<storage::Error> failed_fetch(base::Offset from, std::string why);
 
@@ -67,7 +67,7 @@ class RemoteView final : public storage::RemotePart,
   [[nodiscard]] std::unexpected<std::string> reload(std::string or_fail);
   static rt::Task<> load(std::shared_ptr<RemoteView> view, rt::StopToken token);
   [[nodiscard]] Step<Download*> arrived(Download* download);
-  // The first that ends above the offset; null when there is none.
+  // Returns the first segment that ends above the offset, or null if there is none.
   [[nodiscard]] Step<SegmentRef> segment_at(base::Offset offset, bool ahead = false);
 
   [[nodiscard]] Step<storage::ReadResult> try_read(storage::ReadRequest request,
@@ -78,7 +78,8 @@ class RemoteView final : public storage::RemotePart,
                                        std::vector<logstate::AbortedTxn>& aborted);
   void add_late_aborts(storage::OffsetRange range,
                        std::vector<logstate::AbortedTxn>& aborted) const;
-  // Raises range.from as it passes chunks.
+  // Finds the first chunk in the range whose largest timestamp is at least `time`. It raises
+  // range.from past the chunks that it skips.
   [[nodiscard]] Step<std::optional<storage::TimedRange>> find_chunk(storage::OffsetRange& range,
                                                                     base::Timestamp time);
   [[nodiscard]] Step<std::optional<storage::TimedRange>> with_chunk(
@@ -91,12 +92,14 @@ class RemoteView final : public storage::RemotePart,
   std::shared_ptr<const tier::Manifest> manifest_;
   bool closed_ = false;
   bool loading_ = false;
-  std::optional<base::Instant> loaded_at_;  // when the last load ended
+  // When the last load of the manifest ended.
+  std::optional<base::Instant> loaded_at_;
   std::string load_error_;
   std::string last_error_;
   base::Instant last_error_at_;
   std::string last_lack_;
-  std::map<base::Offset, base::Instant> lacked_since_;  // by the offset of a fetch
+  // By fetch offset: since when the store has lacked the records there.
+  std::map<base::Offset, base::Instant> lacked_since_;
   rt::Signal changed_;
 };
 

@@ -1,5 +1,5 @@
-// Replicas of one partition on simulated nodes that share a bucket. The test is their broker: it
-// appends, says who leads, and has them visit the store.
+// A test fixture with replicas of one partition, on simulated nodes that share a bucket. The test
+// plays their broker: it appends, chooses the leader, and runs their copy cycles.
 #pragma once
 
 #include <map>
@@ -154,7 +154,7 @@ class Replica final : private Pace {
             .partitions = 1,
             .switches = world_->switches};
   }
-  // True when it has done all that there is to do.
+  // Runs copy cycles until no work is left. Returns false if one fails.
   bool visit(bool leads = true) {
     auto outcome = TieredLog::Outcome::kMore;
     while (outcome == TieredLog::Outcome::kMore) outcome = run(tiered_->visit(facts(leads)));
@@ -185,7 +185,7 @@ class Replica final : private Pace {
                                   .timestamp = loop().wall_now()}),
            logstate::AppendOrigin::kCoordinator);
   }
-  // Records of about 200 bytes, which `written` gets too.
+  // Appends records of about 200 bytes, and adds their values to `written` if that is given.
   void fill(int count, Values* written = nullptr) {
     for (int i = 0; i < count; ++i) {
       std::string value =
@@ -205,7 +205,8 @@ class Replica final : private Pace {
     settle();
   }
 
-  // What a consumer gets from the log start on; with `committed`, as it leaves aborted records out.
+  // Returns what a consumer reads from the log start on. With `committed`, aborted records are left
+  // out, as under read_committed.
   storage::Result<Values> read_all(bool committed = false) {
     Values values;
     record::CodecContexts contexts;

@@ -1,6 +1,7 @@
-// Records that a manifest is about to give up may be the only copy of acknowledged ones. They
-// become a topic of their own in the cluster's rescue folder, which no broker deletes, and which a
-// restore takes for another cluster. The loop of the Tier.
+// Saves records that a manifest is about to drop, since they may be the only copy of acknowledged
+// ones. They become a topic of their own in the cluster's rescue folder, CLUSTER-ID.rescued. No
+// broker deletes that folder, and a restore treats it like another cluster. Runs on the loop of the
+// Tier.
 #pragma once
 
 #include <string>
@@ -12,23 +13,26 @@
 
 namespace moldau::tiering {
 
-// Neither retention nor compaction may take what comes back. A residency rule stays.
+// Gives the manifest the settings of a rescued topic, under which neither retention nor compaction
+// deletes a record. A residency rule is kept.
 void use_rescue_settings(tier::Manifest& manifest);
 
-// Copies the objects with the offsets from `from` on, which lies in the manifest, and yields that
-// topic's name. A repeated call goes on where the last one ended. Absent objects are left out.
+// Copies the objects with the offsets from `from` on to the rescue folder, and returns the name of
+// the topic there. `from` must lie in the manifest. A repeated call continues where the last one
+// ended. Absent objects are left out.
 [[nodiscard]] rt::Task<Result<base::TopicName>> rescue(Tier* tier, base::TopicIdPartition id,
                                                        tier::Manifest manifest, base::Offset from,
                                                        rt::StopToken token);
 
-// The same for what orphans have behind the manifest's end, unless the log has it too.
+// Rescues the records beyond the manifest's end that are in orphans (objects that no manifest
+// names), unless the log has them too.
 [[nodiscard]] rt::Task<Result<void>> rescue_last_uploads(Tier* tier, base::TopicIdPartition id,
                                                          storage::Log* log, tier::Manifest manifest,
                                                          rt::StopToken token);
 
-// Sets the records of one partition's orphans aside, each once. Those that follow each other become
-// one topic. A repeated run finds what an earlier one has made, and what rescue() has. After an
-// error it is of no use.
+// Copies the records of one partition's orphans to the rescue folder, each record once. Consecutive
+// orphans become one topic. A repeated run finds what an earlier run or rescue() has copied. After
+// an error, this object is unusable.
 class OrphanRescue {
  public:
   struct Terms {
@@ -37,11 +41,13 @@ class OrphanRescue {
     objects::Limit limit;
     std::string cluster_id;
     base::PartitionIndex partition{0};
-    const tier::Manifest* source = nullptr;  // for the topic's name and settings
+    // The manifest that supplies the topic's name and settings.
+    const tier::Manifest* source = nullptr;
   };
   explicit OrphanRescue(Terms terms) : terms_(std::move(terms)) {}
 
-  // In the order of their keys. One of its batches has the offset.
+  // Rescues the orphan's records from `from` on. One of its batches must hold that offset. Add
+  // orphans in the order of their keys.
   [[nodiscard]] rt::Task<Result<void>> add(const Orphan* orphan, base::Offset from);
 
  private:

@@ -1,6 +1,7 @@
-// Leader epochs do not always tell two histories apart: a cluster that goes back to older metadata
-// gives out the same epochs again. These calls compare the batches themselves. Compaction leaves
-// each copy with other ones, so only a record that both still have is a witness. The log's loop.
+// Finds where a local log and its objects in the store diverge, by comparing the batches
+// themselves. Leader epochs do not always show it: a cluster that is rolled back to older metadata
+// uses the same epochs again. Compaction leaves each side with different records, so only a record
+// that both still have can be compared. Runs on the log's loop.
 #pragma once
 
 #include "storage/log.h"
@@ -15,18 +16,21 @@ struct Copies {
   const tier::Manifest* manifest = nullptr;
 };
 
-// Whether the last witness below the offset differs. Batches from before a fork count as equal.
-// An object that is missing or damaged has no witness.
+// Returns whether the last record below `upto` that both sides have differs. Batches from before a
+// fork count as equal. A missing or damaged object has no record to compare.
 [[nodiscard]] rt::Task<Result<bool>> differs_below(Copies copies, base::Offset upto);
-// `upto`, or if they differ below it, the end of the last witness that is equal.
+// Returns `upto` if the two sides agree below it. Otherwise it returns the end of the last record
+// that both have and that is equal.
 [[nodiscard]] rt::Task<Result<base::Offset>> same_upto(Copies copies, base::Offset upto);
-// As same_upto(), for a log that is to replace the store's records. If the cluster has gone
-// back, it also doubts those behind the last witness that the log's compaction may hide.
+// Works like same_upto(), for a log that is to replace the store's records. If the cluster was
+// rolled back (`gone_back`), stored records after the last equal one also count as diverged where
+// the log's compaction may hide a difference.
 [[nodiscard]] rt::Task<Result<base::Offset>> replaceable_upto(Copies copies, base::Offset upto,
                                                               bool gone_back);
 
-// A log that a release before 0.9.0 has begun from the store does not know how far compaction got
-// before that, and goes by whether the manifest's topic was compacted at all.
+// Returns whether compaction may have reached beyond the offset. A log that a release before 0.9.0
+// started from the store does not know how far compaction got before that, so the result then
+// depends on whether the manifest's topic was compacted at all.
 [[nodiscard]] bool may_be_compacted_beyond(const storage::Log& log, const tier::Manifest& stored,
                                            base::Offset offset);
 

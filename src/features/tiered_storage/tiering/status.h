@@ -1,4 +1,4 @@
-// What a replica of a tiered topic says about its copy in the store. Value type.
+// Status is what a replica of a tiered topic reports about its records in the store. Value type.
 #pragma once
 
 #include <cstdint>
@@ -10,24 +10,32 @@
 namespace moldau::tiering {
 
 struct Status {
-  // This replica leads, and has read a manifest that agrees with its log. Else `copied_upto` and
-  // the figures of the store are those that it saw last, if any.
+  // True if this replica leads, and has read a manifest that agrees with its log. Otherwise
+  // `copied_upto` and the figures of the store are those that it saw last, if any.
   bool confirmed = false;
   base::Offset log_start{0};
   base::Offset local_start{0};
   base::Offset copied_upto{-1};
-  base::Offset stable_end{0};  // nothing from here on is copied yet
+  // The last stable offset. No record from here on is uploaded yet.
+  base::Offset stable_end{0};
   base::Offset high_watermark{0};
   std::uint64_t stored_bytes = 0;
   std::uint64_t stored_segments = 0;
-  std::uint64_t uncopied_bytes = 0;  // an estimate within one local segment
-  base::Duration uncopied_for{0};    // at most so long ago the store had all below `stable_end`
-  bool copying_disabled = false;     // remote.log.copy.disable
+  // An estimate of the bytes still to upload, accurate to one local segment.
+  std::uint64_t uncopied_bytes = 0;
+  // At most this long ago, the store had all records below the last stable offset.
+  base::Duration uncopied_for{0};
+  // The topic's remote.log.copy.disable.
+  bool copying_disabled = false;
   bool has_inline_indexes = false;
-  bool overdue = false;    // it copies later than its settings allow
-  std::string error;       // of the last attempt, as a clause; empty when that worked
-  std::string read_error;  // of the last download, likewise
-  std::string owed;        // which deleted records the store may still have, as a clause
+  // True if the uploads lag more than the settings allow.
+  bool overdue = false;
+  // The error of the last copy cycle, as a clause. Empty if the cycle succeeded.
+  std::string error;
+  // The error of the last download, as a clause. Empty if the download succeeded.
+  std::string read_error;
+  // A clause that says which deleted records the store may still have. Empty if there are none.
+  std::string owed;
 };
 
 }  // namespace moldau::tiering

@@ -1,5 +1,5 @@
-// Tier is tiered storage on one loop: the store, whether this broker may use it, the downloads, and
-// the limits that its partitions share. One loop.
+// Tier holds what the tiered partitions of one loop share: the object store, whether this broker
+// may use it, the download cache, and the limits. One loop.
 #pragma once
 
 #include <chrono>
@@ -24,10 +24,11 @@
 
 namespace moldau::tiering {
 
-// Of one loop.
+// The memory limits of tiered storage on one loop.
 struct Memory {
   std::size_t cache_bytes = 0;
-  std::size_t segment_bytes = 0;  // of a full segment in the store
+  // The size of a full segment in the store.
+  std::size_t segment_bytes = 0;
   std::size_t copies_at_once = 0;
 };
 [[nodiscard]] Memory memory_for(const config::Layers& layers, std::size_t loops);
@@ -36,40 +37,58 @@ struct Counters {
   std::uint64_t copied_bytes = 0;
   std::uint64_t copied_segments = 0;
   std::uint64_t deleted_objects = 0;
-  std::map<objects::Error::Kind, std::uint64_t> failures;  // of visits
-  base::Timestamp backed_up{0};  // loop 0: when this broker last found the backup whole and current
+  // The number of failed copy cycles, by the kind of error.
+  std::map<objects::Error::Kind, std::uint64_t> failures;
+  // On loop 0 only: when this broker last found the metadata backup complete and current.
+  base::Timestamp backed_up{0};
 };
 
-// A write begins only so long after the store has shown that nobody has taken it over.
+// A write may begin only within this time after a read of the owner record has shown that no other
+// cluster has taken the store over.
 inline constexpr base::Duration kEraLease = std::chrono::seconds(2);
 
 inline constexpr const char* kHeldStore =
     "this cluster has started at another address, path or disk, and may be a copy, so it deletes "
     "no record in the store. If it is or replaces the original, run `moldau tier sync --take-over`";
 
-// Follows the error of a full store. An object goes only after a commit has made it garbage.
+// This text is appended to the error of a full store. An object is deleted only after a manifest
+// commit has made it garbage.
 inline constexpr const char* kFullStore =
     "; retention and trims cannot make room while the store takes no manifest, so raise its quota";
 
-// Whether this cluster may change the store.
+// Says whether this cluster owns the object store, and so may change it. A cluster on a copy of
+// another's disks does not (docs/internals/eras.md).
 struct Tenure {
   std::optional<config::Era> era;
-  std::string barred;       // why not, as a clause; empty when it may
-  bool is_unread = false;   // the store has not yielded its mark
-  bool is_parting = false;  // the store is ahead of the metadata, and a new era has not begun yet
-  bool is_waiting = false;  // this broker has moved, and gives the owner time to show itself
-  bool is_copy = false;     // the store belongs to another cluster
-  bool is_held = false;     // it may belong to another: this one adds records, and gives up none
+  // A clause that says why this broker may not change the store. Empty if it may.
+  std::string barred;
+  // True if the store's owner record could not be read.
+  bool is_unread = false;
+  // True if the store is ahead of the metadata, and the cluster has not begun its era as a copy
+  // yet.
+  bool is_parting = false;
+  // True while this broker waits for a sign of a running owner, after a change of its disk, path or
+  // address, or after an unclean stop.
+  bool is_waiting = false;
+  // True if the store belongs to another cluster.
+  bool is_copy = false;
+  // True if deletions are on hold, because the store may belong to another cluster. This cluster
+  // then adds records, but deletes none.
+  bool is_held = false;
 
   friend bool operator==(const Tenure&, const Tenure&) = default;
 };
 
-// What keeps this broker from using the store, as clauses. Empty: nothing.
+// Says what keeps this broker from reading and writing the store. Each reason is a clause, and is
+// empty if there is no obstacle.
 struct Trouble {
   std::string reading;
-  std::string writing;      // not empty either, if `reading` is not
-  bool judged = false;      // the broker has tried
-  std::string marker = {};  // the key of the object by which it has
+  // Why the store cannot be written. It is never empty while `reading` is set.
+  std::string writing;
+  // True once the broker has checked the store, with whatever result.
+  bool judged = false;
+  // The key of the store's id object, by which the broker has checked the store.
+  std::string marker = {};
   Tenure tenure = {};
 
   friend bool operator==(const Trouble&, const Trouble&) = default;
@@ -78,7 +97,8 @@ struct Trouble {
 class Tier {
  public:
   struct Parts {
-    objects::Store* store = nullptr;  // null on a broker whose tier is off
+    // Null on a broker that has tiered storage off.
+    objects::Store* store = nullptr;
     std::string cluster_id;
     config::TierSettings settings;
     Memory memory;
@@ -91,20 +111,24 @@ class Tier {
   [[nodiscard]] const config::TierSettings& settings() const { return parts_.settings; }
   [[nodiscard]] const std::string& cluster_id() const { return parts_.cluster_id; }
   [[nodiscard]] const Memory& memory() const { return parts_.memory; }
-  // These two only when the tier is on. Their writes and deletions fail while the tenure is barred.
+  // Call store() and archive() only when tiered storage is on. Their writes and deletions fail
+  // while StoreOwnership::barred is set.
   [[nodiscard]] objects::Store& store() const;
   [[nodiscard]] Archive archive(const base::TopicIdPartition& id, objects::Limit limit) const;
 
-  // Empty once the store is known to be the cluster's and to keep its conditions.
+  // Returns why the store cannot be written. The text is empty once the store is known to be the
+  // cluster's and to honour conditional writes.
   [[nodiscard]] const std::string& trouble() const { return trouble_.writing; }
   [[nodiscard]] const std::string& read_trouble() const { return trouble_.reading; }
   [[nodiscard]] const Tenure& tenure() const { return trouble_.tenure; }
-  // Returns when the broker has judged the store for the first time, at the latest at the deadline.
+  // Returns when the broker has checked the store for the first time, or at the deadline.
   [[nodiscard]] rt::Task<> wait_judged(base::Instant deadline, rt::StopToken token);
   void update(config::TierSettings settings, Trouble trouble);
-  // Since its start the broker has seen in the store whether its disks have gone back.
+  // Returns true if, since its start, the broker has learned from the store whether its disks were
+  // rolled back.
   [[nodiscard]] bool has_compared() const { return has_compared_; }
-  // Null where nobody reads backups.
+  // Returns the source of facts about the cluster that wrote the store. Null where nothing reads
+  // backups.
   [[nodiscard]] Original* original() const { return original_; }
   void set_original(Original* original) { original_ = original; }
 
@@ -128,7 +152,7 @@ class Tier {
   Downloads downloads_;
 };
 
-// One unit of a semaphore, which its holder has acquired.
+// Releases one unit of a semaphore when it is destroyed. The caller must have acquired that unit.
 class Turn {
  public:
   explicit Turn(rt::Semaphore& semaphore) : semaphore_(&semaphore) {}

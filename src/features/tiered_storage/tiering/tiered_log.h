@@ -1,12 +1,14 @@
-// TieredLog keeps one replica's log and the partition's objects in step. Its owner has it visit the
-// store now and then. A leader's visit claims the manifest, expires, copies, merges and deletes;
-// every replica's visit frees the local segments that the store has. One loop.
+// TieredLog keeps one replica's log and the partition's objects in the store consistent. Its owner
+// calls visit() periodically, which runs one copy cycle. A leader's cycle claims the manifest
+// (commits it with its epoch, which fences earlier leaders), applies retention, uploads, merges and
+// deletes. Every replica's cycle deletes the local segments that the store has and local retention
+// has expired. One loop.
 //
-// Invariants: only batches below the last stable offset are copied. A local segment goes only after
-// a fresh manifest has shown the same batches, and their objects were found; the leader's and the
-// first replica's only after those were read back. An object goes only after a commit has made it
-// garbage, and records that the leader lacks are set aside before. The log start is never raised
-// for want of a manifest.
+// Invariants: only batches below the last stable offset are uploaded. A local segment is deleted
+// only after a freshly loaded manifest has shown the same batches, and their objects were found;
+// the leader and the first replica also read those objects back. An object is deleted only after a
+// commit has made it garbage, and records that the leader lacks are first copied to the rescue
+// folder. The log start offset is never raised because a manifest is missing.
 #pragma once
 
 #include <cstdint>
@@ -30,30 +32,41 @@
 
 namespace moldau::tiering {
 
-// What the partition is at the time of a call. The owner calls interrupt() or reconfigure() when it
-// changes.
+// The partition's role and settings at the time of a call. The owner calls interrupt() or
+// reconfigure() when they change.
 struct Facts {
-  bool tiered = true;  // false: it was, and its objects are to be deleted
+  // False if the topic was tiered, and its objects are to be deleted.
+  bool tiered = true;
   bool leads = false;
-  bool sole = false;             // it has no other replica
-  bool first = false;            // among the replicas
-  bool last_hope = false;        // no other replica can have records that it has lost
-  bool caught_up = false;        // as a follower: with the leader's high watermark
-  bool inlines_indexes = false;  // every node can read such a manifest
+  // True if the partition has no other replica.
+  bool sole = false;
+  // True if this replica is the first in the partition's assignment.
+  bool first = false;
+  // True if no other replica can have the records that this one has lost.
+  bool last_hope = false;
+  // True if this follower has reached the leader's high watermark.
+  bool caught_up = false;
+  // True if every node can read a manifest that holds indexes inline.
+  bool inlines_indexes = false;
   base::LeaderEpoch epoch{-1};
-  base::LeaderEpoch era_epoch{0};  // the first of the cluster's era
+  // The first leader epoch of the cluster's present era (docs/internals/eras.md).
+  base::LeaderEpoch era_epoch{0};
   std::shared_ptr<const config::TopicConfig> config;
   base::TopicName topic;
   std::int32_t partitions = 0;
   std::vector<std::pair<std::string, std::string>> settings;
-  std::optional<std::int64_t> switches;  // metadata::tier_switches()
+  // The topic's metadata::tier_switches(), which rises when tiered storage is turned off for it.
+  std::optional<std::int64_t> switches;
 };
 
-// Whether a replica has to compare its log with the store before it leads.
+// Says whether a replica has to compare its log with the store before it leads. With kTry it leads
+// anyway if the store does not respond soon, and with kMust it waits.
 enum class Look : std::uint8_t { kNone, kTry, kMust };
 struct Election {
-  bool first = false;    // the partition's first leader, and it is no fork or restore
-  bool unclean = false;  // the replica may lack committed records
+  // True for the first leader of a partition that is neither forked nor restored.
+  bool first = false;
+  // True if the replica may lack committed records.
+  bool unclean = false;
   bool forked = false;
 };
 
@@ -66,46 +79,55 @@ class TieredLog {
   TieredLog(Tier& tier, base::TopicIdPartition id, storage::Log& log, Hooks hooks);
 
   [[nodiscard]] Status status() const;
-  // Soon copies all that is below the last stable offset now.
+  // Requests an early upload of all records below the present last stable offset.
   void copy_now();
-  // In a copy, which claims no manifest: below which offset the store has this log's history.
+  // Returns the offset below which the store has this log's history. A cluster on copied disks
+  // needs it, because its leaders claim no manifest.
   [[nodiscard]] rt::Task<Result<base::Offset>> shared_end();
-  // Within a minute, or at copy_now(), checks the objects of the range, and writes again what the
-  // store has lost and this replica has.
+  // Schedules a repair, which runs within a minute or at copy_now(). It checks the objects of the
+  // range, and uploads again what the store has lost and this replica has.
   void mend(storage::OffsetRange range);
 
   // --- For the owner. The log must outlive the tasks, which end soon after interrupt() or close().
   enum class Outcome : std::uint8_t { kDone, kMore, kFailed };
   [[nodiscard]] rt::Task<Outcome> visit(Facts facts);
   void interrupt();
-  // As interrupt(), but a copy that the new settings allow is committed first.
+  // Works like interrupt(), but lets a running upload commit if the new settings allow it.
   void reconfigure(const Facts& facts);
   void close();
   void stop_leading() { leads_ = false; }
-  // This leadership has found a later leader epoch in the manifest from its beginning on.
+  // Returns true if every manifest that this leader has loaded since its election had a later
+  // leader epoch than its own.
   [[nodiscard]] bool has_outdated_epoch() const { return leads_ && leading_.outdated; }
 
   [[nodiscard]] Look look_for(const Election& election) const;
-  // Makes the log go on where the store ends, if that is later. It must take no appends meanwhile.
-  // False: the replica may not lead yet.
+  // Prepares the replica to lead: if the store ends later than the log, the log continues from the
+  // store's end. The log must take no appends meanwhile. Returns false if the replica may not lead
+  // yet.
   [[nodiscard]] rt::Task<bool> catch_up(Facts facts, Look look);
-  // Where an empty follower can begin, at or above the leader's local start.
+  // Returns the offset, leader epochs and producer state with which an empty follower can start, at
+  // or above the leader's local log start offset.
   [[nodiscard]] rt::Task<Result<storage::Seed>> seed_from(base::Offset leader_local_start,
                                                           base::LeaderEpoch epoch);
-  // Before a leader truncates committed records. Below the local start it truncates the log too.
+  // Truncates the manifest to `end`, before a leader truncates committed records. If `end` is below
+  // the local log start offset, it truncates the log too. Returns false on failure.
   [[nodiscard]] rt::Task<bool> cut_back(Facts facts, base::Offset end);
 
  private:
-  // One call that uses the store.
+  // The state of one call that uses the store, such as a copy cycle.
   struct Visit {
     Facts facts;
     std::shared_ptr<rt::StopSource> stop;
     std::optional<Archive> archive;
     bool more = false;
-    bool reads_back = true;                         // objects, before it frees their local segments
-    bool overtaken = false;                         // the manifest that it checks has been replaced
-    bool reconfigured = false;                      // its facts have changed during its copy
-    std::map<base::Offset, base::Offset> suspects;  // the ranges that it mends
+    // True if objects are downloaded and verified before their local segments are deleted.
+    bool reads_back = true;
+    // True if the manifest that this call checks has been replaced meanwhile.
+    bool overtaken = false;
+    // True if the partition's settings have changed during this call's upload.
+    bool reconfigured = false;
+    // The offset ranges that this call checks and repairs, as start and end.
+    std::map<base::Offset, base::Offset> suspects;
     std::optional<base::Offset> copies_again_from;
 
     [[nodiscard]] rt::StopToken token() const { return rt::StopToken(*stop); }
@@ -115,30 +137,40 @@ class TieredLog {
     }
     [[nodiscard]] const config::TopicConfig& config() const { return *facts.config; }
   };
-  // What a leader remembers.
+  // The state that a replica keeps during one leader epoch.
   struct Leading {
     base::LeaderEpoch epoch{-1};
     base::Timestamp since{0};
     std::shared_ptr<const tier::Manifest> manifest;
-    bool stale = true;  // the manifest is to be loaded
+    // True if the manifest has to be loaded again.
+    bool stale = true;
     bool outdated = false;
-    bool accepted = false;  // some manifest was no later leader's
+    // True once a loaded manifest was not that of a later leader.
+    bool accepted = false;
     base::Instant reload_at;
     std::optional<objects::Version> version;
-    bool claimed = false;    // it has written the manifest, which agrees with its log
-    bool confirmed = false;  // or the log is not loaded, and ends where the manifest does
+    // True once this leader has committed the manifest, which then agrees with its log.
+    bool claimed = false;
+    // True if `claimed` is, or if the log is not loaded and ends where the manifest does.
+    bool confirmed = false;
     bool copying_disabled = false;
     std::int64_t lag_allowed_ms = 0;
     base::Timestamp caught_up{0};
     base::Instant sweep_at = base::kNever;
     base::Instant last_sweep_at;
-    std::optional<base::Offset> sweep_above;       // a log start that ends the sparing of an orphan
-    std::map<std::uint64_t, base::Offset> spared;  // the last offsets of orphans, by nonce
+    // Once the log start passes this offset, an orphan in `spared` may be deleted.
+    std::optional<base::Offset> sweep_above;
+    // By nonce, the last offsets of the orphans that are kept because they may be the last copy of
+    // records.
+    std::map<std::uint64_t, base::Offset> spared;
     base::Instant rewrite_at;
-    base::Instant commit_at = base::kNever;  // the stored manifest lists garbage that is gone
+    // When to commit next, because the stored manifest lists garbage that is already deleted.
+    base::Instant commit_at = base::kNever;
     std::int64_t switches = 0;
     bool winds_down = false;
-    bool sweeps_removed = false;  // it has planned the sweeps of a tier that is off
+    // True once this leader has scheduled the deletion of orphans after tiered storage was turned
+    // off.
+    bool sweeps_removed = false;
   };
   using Done = Result<void>;
 
@@ -199,7 +231,8 @@ class TieredLog {
   // tiered_log_begin.cc
   rt::Task<Done> compare_and_begin(Visit* visit, Look* look);
   rt::Task<Done> complete_backup(Visit* visit, Stored* stored);
-  // False when the log stays as it is, since the original's cut allows it no more.
+  // Continues the log from the store. Returns false if the log stays as it is, because the cut in
+  // the original cluster's backup allows it no further records.
   rt::Task<Result<bool>> go_on(Visit* visit, const tier::Manifest* stored, bool acknowledged);
   rt::Task<Done> begin_from(Visit* visit, tier::Manifest stored, base::Offset end);
   rt::Task<Done> keep_what_is_lost(Visit* visit, tier::Manifest stored);
@@ -217,21 +250,28 @@ class TieredLog {
   std::shared_ptr<RemoteView> view_;
   std::shared_ptr<rt::StopSource> stop_;
   bool closed_ = false;
-  bool trusted_ = false;  // since its start it has led, or caught up with a leader
+  // True if, since its start, this replica has led or has caught up with a leader.
+  bool trusted_ = false;
   base::Offset opened_end_;
-  // Where it began to lead without a look at the store, until it commits a manifest.
+  // The epoch and offset at which this replica began to lead without a comparison with the store.
+  // The next commit of a manifest clears it.
   std::optional<logstate::EpochEntry> led_unchecked_;
-  rt::Mutex mutex_;  // of the calls that use the store
+  // Serializes the calls that use the store.
+  rt::Mutex mutex_;
   bool leads_ = false;
   Leading leading_;
   std::uint64_t past_changes_;
   base::Offset wanted_{0};
   Visit* copying_ = nullptr;
-  std::map<base::Offset, base::Offset> suspects_;  // the ranges given to mend()
+  // The offset ranges that wait for a repair, as start and end.
+  std::map<base::Offset, base::Offset> suspects_;
   base::Instant mend_at_;
-  bool awaits_mending_ = false;                // a caller of copy_now() does
-  std::optional<base::Offset> uncleaned_end_;  // of the first manifest that lacked a compaction
-  // For a log that is not loaded: the last stable offset at a high watermark, and what was left.
+  // True while a caller of copy_now() waits for the repair of `suspects_`.
+  bool awaits_mending_ = false;
+  // The end of the first manifest that was found to be less compacted than the log.
+  std::optional<base::Offset> uncleaned_end_;
+  // These two are cached for a log that is not loaded: a high watermark with its last stable
+  // offset, and the size that was left to upload.
   mutable std::pair<base::Offset, base::Offset> stable_at_{base::kNoOffset, base::kNoOffset};
   mutable storage::TierAccess::Size uncopied_;
   std::string error_;
@@ -239,7 +279,7 @@ class TieredLog {
   bool logged_error_ = false;
 };
 
-// A failure of the log as one of the visit.
+// Converts an error of the local log into a store error of the kind kSource.
 [[nodiscard]] objects::Error local_error(const storage::Error& error);
 template <class T>
 [[nodiscard]] Result<T> of_log(storage::Result<T> result) {
