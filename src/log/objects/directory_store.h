@@ -1,5 +1,5 @@
-// A Store in a directory: each object is the file of its key. Processes that share the directory
-// exclude each other by POSIX locks. A call cannot end while the file system hangs.
+// A Store in a directory, where each object is the file that its key names. Processes that share
+// the directory exclude each other with POSIX locks. A call cannot end while the file system hangs.
 #pragma once
 
 #include <cstdint>
@@ -11,9 +11,9 @@
 
 namespace moldau::objects {
 
-// The first write makes the directory. Until then every object is absent. put() leaves
-// `reserve_bytes` of the disk free: for manifests, without which nothing can be deleted, and for a
-// node whose logs share the disk.
+// Opens the store at `path`. The first write creates the directory, and until then every object is
+// absent. put() leaves `reserve_bytes` of the disk free. That space is for manifests, without which
+// nothing can be deleted, and for a node whose logs share the disk.
 [[nodiscard]] std::unique_ptr<Store> open_directory(rt::Loop& loop, std::string path,
                                                     std::uint64_t reserve_bytes = 0);
 

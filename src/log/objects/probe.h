@@ -1,5 +1,6 @@
-// Some stores accept conditional writes and ignore the condition, or check it without a lock. On
-// such a store two leaders could both commit a manifest, so a node probes it before it writes.
+// Some stores accept conditional writes but ignore the condition, or check it without a lock. On
+// such a store two leaders could both commit a partition's manifest, so a node probes the store
+// before it writes.
 #pragma once
 
 #include <expected>
@@ -11,17 +12,18 @@
 
 namespace moldau::objects {
 
-// The kRefused of a store that was seen to break a condition.
+// Returns the kRefused error for a store that was seen to violate the condition of a write.
 [[nodiscard]] std::unexpected<Error> unsafe(const Store& store, std::string_view what);
 [[nodiscard]] bool is_unsafe(const Error& error);
 
-// A random name under the prefix.
+// Returns a random key under the prefix.
 [[nodiscard]] std::string probe_key(rt::Loop& loop, const std::string& prefix);
 
-// Lets the store learn the form of its conditions. Then it races creations and replacements of an
-// object with a random name under the prefix (which ends with '/'), and removes it. kRefused when
-// more than one writer of a race wins, or a stale version does. Any other error means that the
-// store has not been judged.
+// Tests whether the store honours conditional writes. It first calls Store::learn_conditions().
+// Then it races creations and replacements of an object with a random name under the prefix (which
+// ends with '/'), and removes that object. It fails with kRefused if more than one writer wins a
+// race, or if a write with a stale version succeeds. Any other error means that the test has
+// reached no verdict.
 [[nodiscard]] rt::Task<Result<void>> probe_conditions(rt::Loop* loop, Store* store,
                                                       std::string prefix, Limit limit);
 

@@ -1,7 +1,7 @@
-// A call of a file system that hangs keeps one of the node's disk threads, which the logs need too.
-// So the stores of all loops together have only a few calls in a directory at one time.
-// Nothing can interrupt such a call, so it runs apart from its caller, who gives it up soon after
-// the timeout or a stop.
+// Limits the concurrent calls to a directory store, over all loops together. A call to a file
+// system that hangs occupies one of the node's disk threads, which the logs need too. Nothing can
+// interrupt such a call, so it runs detached from its caller, which abandons it soon after the
+// timeout or a stop request.
 #pragma once
 
 #include <atomic>
@@ -15,8 +15,9 @@ namespace moldau::objects {
 
 inline constexpr std::size_t kRationedCallsMax = 6;
 
-// `calls` counts those in flight, and is the same for all loops. A further call waits until its
-// timeout, and then is kUnavailable.
+// Wraps the store so that at most kRationedCallsMax calls run at once. `calls` counts the calls in
+// flight, and must be shared by all loops. A further call waits for its turn, and fails with
+// kUnavailable at its timeout.
 [[nodiscard]] std::unique_ptr<Store> ration(rt::Loop& loop, std::unique_ptr<Store> store,
                                             std::shared_ptr<std::atomic<std::size_t>> calls);
 

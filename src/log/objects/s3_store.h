@@ -1,4 +1,4 @@
-// A Store in a bucket of S3, or of a server that speaks its protocol and keeps its conditions.
+// A Store in a bucket of S3, or of a compatible server that honours conditional writes.
 #pragma once
 
 #include <atomic>
@@ -11,12 +11,15 @@
 
 namespace moldau::objects {
 
-// What Store::learn_conditions() has found. The stores of a node's loops share it.
+// How the server treats conditional writes, as Store::learn_conditions() has found. The stores of a
+// node's loops share one instance.
 struct S3Conditions {
   enum class Etag : std::uint8_t { kAsGiven, kBare, kQuoted };
 
-  std::atomic<Etag> etag = Etag::kAsGiven;     // in If-Match; Ceph matches only kBare
-  std::atomic<bool> may_match_absent = false;  // If-Match creates an absent object, as in MinIO
+  // The form of the ETag in an If-Match header. Ceph matches only kBare.
+  std::atomic<Etag> etag = Etag::kAsGiven;
+  // True if a write with If-Match may create an absent object, as in MinIO.
+  std::atomic<bool> may_match_absent = false;
 };
 
 [[nodiscard]] std::unique_ptr<Store> open_s3(rt::Loop& loop, S3Settings settings,

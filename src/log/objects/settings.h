@@ -1,4 +1,4 @@
-// moldau.tier.url and moldau.tier.s3.* as values. Any loop.
+// Parses the settings moldau.tier.url and moldau.tier.s3.*. Any loop.
 #pragma once
 
 #include <cstddef>
@@ -22,7 +22,7 @@ struct Server {
   rt::Endpoint endpoint;
   bool tls = false;
 
-  // As the field Host has it: without the usual port.
+  // Returns the value of the Host header, which omits the scheme's default port.
   [[nodiscard]] std::string host() const;
   [[nodiscard]] std::string url() const { return (tls ? "https://" : "http://") + host(); }
 };
@@ -37,12 +37,14 @@ struct WebIdentity {
   std::string token_file;
   std::string role;
 };
-// A task role of ECS, or Pod Identity of EKS.
+// Credentials from a task role of ECS, or from Pod Identity of EKS.
 struct ContainerRole {
   Server agent;
-  base::Secret target;  // the path and the query
+  // The path and the query of the request to the agent.
+  base::Secret target;
   base::Secret token;
-  std::string token_file;  // beats `token`
+  // If this file is set, its content is used in place of `token`.
+  std::string token_file;
 };
 struct InstanceRole {
   Server metadata;
@@ -50,15 +52,18 @@ struct InstanceRole {
 
 struct S3Settings {
   std::string url;
-  Server server;  // with the bucket in its name, unless `bucket_in_path`
+  // The host name includes the bucket, unless `bucket_in_path` is set.
+  Server server;
   bool bucket_in_path = false;
-  bool at_aws = false;  // also through a FIPS, dual-stack or private endpoint
+  // True for S3 at AWS, also through a FIPS, dual-stack or private endpoint.
+  bool at_aws = false;
   std::string bucket;
-  std::string prefix;  // empty, or ends with '/'
+  // The prefix of all keys in the bucket. It is empty, or ends with '/'.
+  std::string prefix;
   std::string region;
   std::string ca_file;
   std::variant<AccessKey, WebIdentity, ContainerRole, InstanceRole> credentials;
-  // No setting names these; tests make them small.
+  // The part sizes of multipart uploads and copies. No setting changes them; tests make them small.
   std::size_t part_bytes = kPieceBytes;
   std::uint64_t copy_part_bytes = std::uint64_t{256} << 20;
 };
@@ -70,14 +75,15 @@ struct DirectorySettings {
 
 using StoreSettings = std::variant<DirectorySettings, S3Settings>;
 
-// moldau.tier.url, or its default. It may be malformed.
+// Returns moldau.tier.url, or its default. The URL is not validated.
 [[nodiscard]] std::string store_url(const config::BrokerConfig& config);
-// The error is a sentence that names the setting, without a full stop.
+// Parses the store's settings. The error is a sentence that names the wrong setting, without a full
+// stop.
 [[nodiscard]] std::expected<StoreSettings, std::string> read_settings(
     const config::BrokerConfig& config);
 
-// An error of read_settings(). Releases before 0.11.0 started with such a bucket and served from
-// their disks, so it stops no start.
+// One of the errors of read_settings(). It does not stop a node from starting, because releases
+// before 0.11.0 started with such a bucket and served from their disks.
 inline constexpr const char* kDirectoryBucketUnsupported =
     "moldau.tier.url names a directory bucket (S3 Express One Zone), which lists keys in no "
     "order and has sessions of its own: use a general purpose bucket";

@@ -1,5 +1,6 @@
-// Stores gives each loop of a node its Store, as moldau.tier.url and moldau.tier.s3.* say. A store
-// is made at its first use, and touches neither disk nor network before its first call.
+// Stores gives each loop of a node its Store, as configured by moldau.tier.url and
+// moldau.tier.s3.*. A store is created at its first use, and touches neither disk nor network
+// before its first call.
 #pragma once
 
 #include <atomic>
@@ -19,22 +20,23 @@ class Stores {
  public:
   using Opener = std::function<std::unique_ptr<Store>(rt::Loop&)>;
 
-  // Settings that cannot be used give stores whose every call is kRefused, with the reason.
+  // If the settings are unusable, every call of the stores fails with kRefused and the reason.
   Stores(rt::Loops loops, const config::BrokerConfig& config);
 
-  // The same reason as a sentence, if moldau.tier.url is set: such a node must not start.
-  // For a directory bucket it only logs a warning. On loop 0.
+  // Fails with a sentence if moldau.tier.url is set and the settings are unusable: such a node must
+  // not start. For an S3 directory bucket it only logs a warning. Call it on loop 0.
   [[nodiscard]] std::expected<void, std::string> check_settings() const;
 
-  // Before the first of(): the simulator's store takes the place of the configured one.
+  // Puts the simulator's store in the place of the configured one. Call it before the first of().
   void replace(Opener opener) { opener_ = std::move(opener); }
 
-  // Only on that loop.
+  // Returns the loop's store. Call it only on that loop.
   [[nodiscard]] Store& of(rt::Loop& loop);
-  // moldau.tier.url, or its default. Any loop.
+  // Returns moldau.tier.url, or its default. Any loop.
   [[nodiscard]] const std::string& url() const { return url_; }
 
-  // On loop 0, when no call is in flight: see Store::close(). A hung mount holds it up.
+  // Calls Store::close() on each loop. Call it on loop 0, when no call is in flight. A hung mount
+  // blocks it.
   [[nodiscard]] rt::Task<> close();
 
  private:
@@ -45,7 +47,8 @@ class Stores {
   std::atomic<bool> used_ = false;
   std::string url_;
   Opener opener_;
-  std::vector<std::unique_ptr<Store>> stores_;  // by loop
+  // Indexed by loop.
+  std::vector<std::unique_ptr<Store>> stores_;
 };
 
 }  // namespace moldau::objects

@@ -1,5 +1,5 @@
-// Bucket is a simulated object store that all nodes of a world share, and that outlives their
-// crashes. Its stores keep the promises of objects/store.h, and nothing beyond them.
+// Bucket is a simulated object store that all nodes of a simulation run share, and that survives
+// their crashes. Its stores keep the promises of objects/store.h, and nothing beyond them.
 //
 //   sim::Bucket bucket(world);
 //   broker.object_stores().replace([&](rt::Loop& loop) { return bucket.open(loop); });
@@ -23,15 +23,24 @@ enum class BucketCall : std::uint8_t { kPut, kPutIf, kCopy, kRemove, kGet, kGetR
 
 enum class BucketFault : std::uint8_t {
   kNone,
-  kFail,     // kUnavailable
-  kRefuse,   // kRefused, as with wrong credentials
-  kFull,     // kFull; reads and removals work
-  kSlow,     // it succeeds after a large part of its timeout
-  kStall,    // nothing happens until the timeout
-  kLost,     // a write is applied, and ends with kUnknown
-  kLate,     // a write ends with kUnknown, and is applied up to `late_max` later
-  kAbsent,   // a range of an object that exists is kAbsent
-  kGarbled,  // a range has one wrong bit
+  // The call fails with kUnavailable.
+  kFail,
+  // The call fails with kRefused, as with wrong credentials.
+  kRefuse,
+  // A put or a copy fails with kFull. Reads and removals work.
+  kFull,
+  // The call succeeds after up to a quarter of its timeout.
+  kSlow,
+  // Nothing happens until the call times out.
+  kStall,
+  // A write is applied, but ends with kUnknown.
+  kLost,
+  // A write ends with kUnknown, and is applied up to `late_max` later.
+  kLate,
+  // A range read of an existing object fails with kAbsent.
+  kAbsent,
+  // A range read returns one wrong bit.
+  kGarbled,
 };
 
 class Bucket {
@@ -43,24 +52,28 @@ class Bucket {
   };
   using Objects = std::map<std::string, Stored, std::less<>>;
 
-  // The world outlives it, and does not run after its end.
+  // The simulation must outlive the bucket, and must not run after the bucket is destroyed.
   explicit Bucket(Simulation& world) : world_(&world), rng_(world.rng().next()) {}
 
   [[nodiscard]] std::unique_ptr<objects::Store> open(rt::Loop& loop);
   [[nodiscard]] Objects& objects() { return objects_; }
   [[nodiscard]] base::Rng& rng() { return rng_; }
-  // Writes that are still to be applied late.
+  // Returns the number of writes that are still to be applied late.
   [[nodiscard]] std::size_t late_writes() const { return late_writes_.size(); }
-  // Before the clocks leap: no write may arrive later than `late_max` by those clocks.
+  // Applies all late writes now. Call it before the clocks jump, since no write may arrive later
+  // than `late_max` by those clocks.
   void apply_late_writes();
 
-  // Asked once for each call. A fault that does not fit the call counts as kNone.
+  // Chooses the fault of a call, once for each call. A fault that does not fit the call counts as
+  // kNone.
   std::function<BucketFault(const rt::Loop&, BucketCall, const std::string& key)> choose_fault;
-  // After each change of an object.
+  // Called after each change of an object.
   std::function<void(const std::string& key)> changed;
-  base::Duration latency_max = std::chrono::milliseconds(15);  // of each direction
+  // The longest delay of a request, and of a response.
+  base::Duration latency_max = std::chrono::milliseconds(15);
   base::Duration late_max = std::chrono::seconds(5);
-  bool if_match_creates = false;  // as in MinIO
+  // If true, a write that expects a version creates an absent object, as in MinIO.
+  bool if_match_creates = false;
   std::size_t page_entries = objects::kPageEntriesMax;
 
  private:
@@ -71,7 +84,8 @@ class Bucket {
   Simulation* world_;
   base::Rng rng_;
   Objects objects_;
-  std::map<std::uint64_t, std::function<void()>> late_writes_;  // by number
+  // The writes that are still to be applied, by their sequence number.
+  std::map<std::uint64_t, std::function<void()>> late_writes_;
   std::uint64_t next_late_write_ = 0;
 };
 

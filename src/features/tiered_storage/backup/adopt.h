@@ -1,6 +1,6 @@
-// Gives a partition that does not exist yet the records of another, inside the store: the first
-// step of a restore and of a fork. The new manifest is written last, so the step can be repeated.
-// Loop 0.
+// Gives a partition that does not exist yet the records of another partition, inside the store.
+// This is the first step of a restore and of a fork. The new manifest is written last, so the step
+// can be repeated. Loop 0.
 #pragma once
 
 #include <cstdint>
@@ -14,24 +14,30 @@
 namespace moldau::backup {
 
 struct Adoption {
-  std::string from;  // prefixes
+  // The key prefixes of the old partition and of the new one.
+  std::string from;
   std::string to;
-  base::TopicName topic;  // the new one
+  // The name of the new topic.
+  base::TopicName topic;
   std::int32_t partitions = 0;
-  // The old manifest is marked, and the new one names its objects. Else the store copies them.
+  // If true, the old manifest is marked as taken over, and the new one names the old objects. If
+  // false, the objects are copied inside the store.
   bool take_over = false;
-  // An earlier run has begun that take-over, and no topic has come of it that could have deleted
-  // objects. So one that is lost does not keep the others from being restored.
+  // True if an earlier run has begun this take-over, and created no topic that could have deleted
+  // objects. A missing object then does not keep the others from being restored.
   bool resumes = false;
-  // The old manifest was seen as State::kOff, and the restore names the partition as empty.
+  // True if the old manifest was seen as State::kOff, so that the restore reports the partition as
+  // empty.
   bool was_off = false;
-  std::int64_t switches = 0;  // a manifest that has seen fewer counts as off, too
-  // Of a fork.
+  // The topic's metadata::tier_switches(). A manifest with a lower number counts as off, too.
+  std::int64_t switches = 0;
+  // The offset range that a fork takes. A restore sets no `end`.
   base::Offset start{0};
   std::optional<base::Offset> end = std::nullopt;
 };
 
-// Yields the new manifest, which is empty where there is no old one. The job's steps are bytes.
+// Returns the new manifest, which is empty if there is no old one. The job's progress is counted in
+// bytes.
 rt::Task<Outcome<tier::Manifest>> adopt(Job* job, Adoption terms);
 
 }  // namespace moldau::backup

@@ -1,4 +1,5 @@
-// The cuts of a backup: the writer adds one to each, and has the leaders copy up to it. Loop 0.
+// Adds a cut to each backup, and has the leaders upload their records up to it. A cut is an end
+// offset for each partition, chosen so that it splits no transaction. Loop 0.
 #pragma once
 
 #include <string>
@@ -11,16 +12,21 @@
 namespace moldau::backup {
 
 struct RenewedCuts {
-  bool matters = false;  // the cluster has transactions, and its brokers can take cuts
-  std::string problem;   // why no new one was taken although it matters
-  Ends awaited;          // what the store lacks for the newest
+  // True if the cluster has transactions, and its brokers can take cuts.
+  bool matters = false;
+  // Why no new cut was taken although `matters` is set. Empty if one was.
+  std::string problem;
+  // The end offsets that the newest cut needs and the store has not reached.
+  Ends awaited;
 };
 
-// The backup comes with the cuts of the last one.
+// Takes a new cut, adds it to the backup, and drops the cuts that are not needed. The backup must
+// come with the cuts of the previous backup.
 rt::Task<RenewedCuts> renew_cuts(broker::BrokerServices* node, cuts::Cuts* taker,
                                  wire::TierBackup* backup, rt::StopToken token);
 
-// Has leaders copy now where that reaches these ends. Yields those where it does not yet.
+// Has the leaders upload now where their last stable offset has reached these ends. Returns the
+// ends that it has not reached yet.
 rt::Task<Ends> copy_upto(broker::BrokerServices* node, Ends ends);
 
 }  // namespace moldau::backup

@@ -1,6 +1,6 @@
-// What a backup holds of a cluster, and the bytes of its object: "MLDB", i16 version, u32 CRC-32C
-// of the rest, and in version 1 a wire::TierBackup, in version 2 a LargeBackup. No clock, no store;
-// any thread.
+// Builds and encodes a backup of the cluster's metadata. Its object has "MLDB", an i16 version, a
+// u32 CRC-32C of the rest, and then a wire::TierBackup in version 1 or a LargeBackup in version 2.
+// It uses neither clock nor store; any thread.
 #pragma once
 
 #include <cstddef>
@@ -24,57 +24,65 @@ namespace moldau::backup {
 
 using Settings = std::vector<wire::TierBackup::Setting>;
 
-// A backup remembers so many deleted topics, whose markers may not have reached the store.
+// The most deleted topics that a backup remembers. Their deletion notes may not have reached the
+// store.
 inline constexpr std::size_t kDeletedTopicsMax = 10'000;
 
-// The resource whose settings give each delegation token's expiry, by a digest of its id (frozen).
+// The type of the backup's resource whose settings map a digest of each delegation token's id to
+// its expiry time (frozen).
 inline constexpr std::int8_t kTokensResourceType = 0;
 [[nodiscard]] std::string token_digest(std::string_view id);
 
-// metadata::tier_switches() of the topics that have any.
+// Returns metadata::tier_switches() for the backup's topics whose tiered storage was ever turned
+// off.
 [[nodiscard]] std::map<base::TopicId, std::int64_t> tier_switches_in(
     const wire::TierBackup& backup);
 [[nodiscard]] std::optional<config::Era> era_in(const wire::TierBackup& backup);
-// Whether its cluster had deletions on hold.
+// Returns whether the backup's cluster had its deletions on hold, because it might be a copy.
 [[nodiscard]] bool was_held(const wire::TierBackup& backup);
 
-// Without the groups, and without what says when and by whom. `layers` are the broker's.
+// Builds a backup of the metadata image. It lacks the groups, and the fields that say when and by
+// whom it was written. `layers` is the broker's configuration.
 [[nodiscard]] wire::TierBackup backup_of(const metadata::Image& image, const config::Layers& layers,
                                          const wire::TierBackup* previous);
 
-// Puts these in front of the backup's deleted topics, unless it has them.
+// Puts these ids at the front of the backup's deleted topics, unless it already lists them.
 void add_deleted_topics(wire::TierBackup& backup, std::vector<base::TopicId> deleted);
 
-// Whether a cluster with this image, at this offset, is the one that wrote the backup. One that was
-// formatted again with the same id is not, nor is one that went back to older metadata.
+// Returns whether a cluster with this metadata image, at this metadata offset, is the one that
+// wrote the backup. A cluster that was formatted again with the same id is not, nor is one that was
+// rolled back to older metadata.
 [[nodiscard]] bool continues(const wire::TierBackup& backup, const metadata::Image& image,
                              base::Offset offset);
 
-// The settings that decide which records a topic takes and deletes, with the defaults filled in.
+// Returns the settings that decide which records a topic accepts and deletes, with the defaults
+// filled in.
 [[nodiscard]] config::Values settings_in_force(const config::Layers& layers,
                                                const config::Values& topic);
 [[nodiscard]] config::Values values_of(const Settings& settings);
 
 [[nodiscard]] base::SharedBytes framed(const base::ByteChain& body);
-// The error is a clause.
+// Checks the magic, version and checksum, and returns the body. The error is a clause.
 [[nodiscard]] std::expected<base::SharedBytes, std::string> unframed(
     const base::SharedBytes& object);
 
-// Stands for a backup that is too large for a conditional write. That is an object of its own, in
-// version 1.
+// Points to a backup that is too large for a conditional write. That backup is an object of its
+// own, in version 1.
 struct LargeBackup {
-  std::uint64_t nonce = 0;  // in its key
+  // The random number in the key of the large object.
+  std::uint64_t nonce = 0;
   std::uint64_t bytes = 0;
 };
 inline constexpr std::size_t kBackupBytesMax = std::size_t{1} << 30;
 
 [[nodiscard]] base::SharedBytes framed(const LargeBackup& large);
 [[nodiscard]] bool stands_for_large_backup(const base::SharedBytes& object);
-// The error is a clause.
+// Decodes a pointer to a large backup. The error is a clause.
 [[nodiscard]] std::expected<LargeBackup, std::string> large_backup_in(
     const base::SharedBytes& object);
 
-// Decoded messages take some times the bytes of their encoding.
+// The memory limit for decoding a backup. A decoded message takes several times the bytes of its
+// encoding.
 inline constexpr std::size_t kDecodedBackupBytesMax = std::size_t{1} << 30;
 
 template <class Message>

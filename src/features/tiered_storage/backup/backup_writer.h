@@ -1,7 +1,8 @@
-// BackupWriter puts the metadata and the groups' offsets into the store. The serving broker with
-// the lowest id does so by itself while some topic is tiered; `moldau tier sync` has any broker do
-// it. A writer lists the backups, then learns the newest metadata, and then writes the next number
-// only if that is absent: so a deposed writer cannot put older metadata behind newer. Loop 0.
+// BackupWriter backs up the metadata and the groups' offsets to the store. The active broker with
+// the lowest id does so periodically while some topic is tiered, and `moldau tier sync` can have
+// any broker do it. A writer lists the backups, then catches up with the newest metadata, and then
+// writes the next number only if that is absent. So a deposed writer cannot put older metadata
+// after newer. Loop 0.
 #pragma once
 
 #include <cstdint>
@@ -20,11 +21,12 @@
 
 namespace moldau::backup {
 
-// The newest backup that this cluster has written, of a shelf that was listed. Without one, its
-// life is the first that is free.
+// Returns the newest backup that this cluster has written. The folder must have been listed. If
+// there is no such backup, the result's `life` is the next unused backup generation.
 rt::Task<Outcome<NewestBackup>> own_backup(broker::BrokerServices* node, Shelf* shelf);
 
-// When the offsets of the coordinator that has been silent longest were read; 0 for never.
+// Returns when the backup's oldest group offsets were read, which are those of the coordinator that
+// has not responded for longest. 0 means never.
 [[nodiscard]] base::Timestamp offsets_time(const wire::TierBackup& backup);
 
 class BackupWriter {
@@ -35,10 +37,11 @@ class BackupWriter {
   void stop() { scope_.stop(); }
   rt::Task<> join() { co_await scope_.join(); }
 
-  // Yields the partitions of __consumer_offsets that did not respond. Their groups are in the new
-  // backup as they were in the last. With `if_changed`, a backup that is still current stays.
+  // Writes a backup, and returns the partitions of __consumer_offsets that did not respond. The new
+  // backup has their groups as they were in the previous one. With `if_changed`, nothing is written
+  // if the previous backup is still current.
   rt::Task<Outcome<std::vector<std::int32_t>>> write(objects::Limit limit, bool if_changed = false);
-  // Of the last backup that this broker has written.
+  // Returns the state of the cuts in the last backup that this broker has written.
   [[nodiscard]] const RenewedCuts& last_cuts() const { return cuts_; }
 
   void check_health(broker::Health& health) const;
@@ -47,7 +50,7 @@ class BackupWriter {
  private:
   [[nodiscard]] bool is_due_here() const;
   rt::Task<> keep_writing();
-  // Nothing when another writer was first.
+  // Makes one attempt of write(). Returns nullopt if another writer was first.
   rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> write_once(objects::Limit limit,
                                                                          bool if_changed);
 
@@ -56,15 +59,19 @@ class BackupWriter {
   RenewedCuts cuts_;
   rt::Signal changed_;
   broker::ImagePtr seen_;
-  // Newest first. A topic may come and go between two backups, and its objects go only later.
+  // The deleted topics, newest first. A topic may be created and deleted between two backups, and
+  // its objects are deleted only later.
   std::deque<base::TopicId> deleted_;
   bool outdated_ = false;
   bool running_ = false;
-  base::Timestamp written_{0};  // when the last whole backup began, or this broker's turn
-  std::optional<base::Instant> new_life_at_;  // while no backup of the last life can be read
+  // When the last complete backup began, or else when this broker became the writer.
+  base::Timestamp written_{0};
+  // When to start a new backup generation. Set while no backup of the last generation can be read.
+  std::optional<base::Instant> new_life_at_;
   std::string problem_;
   std::uint64_t failures_ = 0;
-  rt::Scope scope_;  // last: its frame uses the members above
+  // Declared last, because its coroutine uses the members above.
+  rt::Scope scope_;
 };
 
 }  // namespace moldau::backup

@@ -1,4 +1,4 @@
-// Names the deleted records which the store still has. Loop 0.
+// Reports the records that are deleted from their topics but are still in the store. Loop 0.
 #pragma once
 
 #include "backup/job.h"
@@ -7,7 +7,8 @@
 namespace moldau::backup {
 
 rt::Task<Outcome<void>> check_debts(Job* job);
-// Those of a cluster that a restore replaces, whose brokers will delete nothing any more.
+// Reports the deleted records that the store still has of a cluster that a restore replaces. That
+// cluster's brokers will never delete them.
 rt::Task<> tell_debts_of(Job* job, const OldCluster* old);
 
 }  // namespace moldau::backup

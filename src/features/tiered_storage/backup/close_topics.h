@@ -1,12 +1,13 @@
-// A step of `moldau tier sync`: the manifests of deleted topics say that they are deleted. Loop 0.
+// A step of `moldau tier sync` that marks the manifests of deleted topics as deleted. Loop 0.
 #pragma once
 
 #include "backup/job.h"
 
 namespace moldau::backup {
 
-// For the topics that the image has as deleted; the brokers remove their objects later. The cluster
-// must have taken a step of its era since that image.
+// Marks the manifests of the topics that the image lists as deleted. The brokers remove their
+// objects later. The cluster must have taken a step of its era since that image
+// (docs/internals/eras.md).
 rt::Task<> close_deleted_topics(Job* job, broker::ImagePtr image);
 
 }  // namespace moldau::backup

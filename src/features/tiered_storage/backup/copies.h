@@ -1,5 +1,5 @@
-// Waiting for the leaders of tiered partitions: until they serve, and until their records are in
-// the store. Loop 0.
+// Waits for the leaders of tiered partitions: until they serve, or until their records are in the
+// store. Loop 0.
 #pragma once
 
 #include <cstdint>
@@ -14,24 +14,27 @@
 namespace moldau::backup {
 
 struct Goal {
-  std::string name;  // of the partition
-  // kNoOffset: the high watermark that its leader first reports.
+  // The partition's name, for messages.
+  std::string name;
+  // The offset to reach. kNoOffset means the high watermark that the leader first reports.
   base::Offset offset = base::kNoOffset;
   PartitionReport last = {};
-  bool of_groups = false;  // a partition of __consumer_offsets
+  // True for a partition of __consumer_offsets.
+  bool of_groups = false;
 };
 using Goals = std::map<base::TopicIdPartition, Goal>;
 
 enum class Reach : std::uint8_t { kServed, kStable, kCopied };
 
-// Of the tiered topics that the job is about.
+// Returns a goal for each partition of the tiered topics that the job covers.
 [[nodiscard]] Goals tiered_partitions(Job& job);
 
-// Yields the partitions that have not reached their goal when none of them has moved for the job's
-// patience. Those of a topic that is deleted meanwhile are taken out of the goals.
+// Waits until each partition has reached its goal, or until none has advanced for Job::patience().
+// Returns the partitions that are still behind. Partitions of a topic that is deleted meanwhile are
+// removed from `goals`.
 rt::Task<std::vector<base::TopicIdPartition>> await_goals(Job* job, Goals* goals, Reach reach);
 
-// A clause about a partition that has not reached its goal.
+// Returns a clause that says why a partition has not reached its goal.
 [[nodiscard]] std::string why_behind(const Goal& goal);
 
 }  // namespace moldau::backup

@@ -1,5 +1,5 @@
-// For `moldau tier check`: whether each offset of a partition is on its leader's disk or in its
-// manifest, and whether a restore would take it. What is wrong becomes an alarm. Loop 0.
+// Checks for `moldau tier check` that each offset of a partition is on its leader's disk or in its
+// manifest, and that a restore would accept the topic. Each fault makes the command fail. Loop 0.
 #pragma once
 
 #include <optional>
@@ -10,15 +10,16 @@
 
 namespace moldau::backup {
 
-// Fills in each goal's last report. A leader frees only what the store has, so a manifest that is
-// read afterwards must reach the local start of that report.
+// Asks the leaders, and stores each report in Goal::last. A leader deletes local segments only if
+// the store has them, so a manifest that is read afterwards must reach the report's local start.
 rt::Task<> hear_leaders(Job* job, Goals* goals);
 
-// find_shortfall() of a partition of this cluster, by the goal's last report.
+// Calls find_shortfall() for a partition of this cluster, with the goal's last report.
 [[nodiscard]] std::optional<wire::ManageTierResponse::Finding> shortfall_of(
     const Job& job, const Goal& goal, const tiering::Stored& stored);
 
-// Compaction leaves offsets without records, and a mirror has those of its source.
+// Returns whether gaps between offsets are normal in this partition: compaction leaves gaps, and a
+// mirror topic has those of its source.
 [[nodiscard]] bool has_gaps_by_design(const Job& job, const tier::Manifest& manifest);
 
 void check_restorable(Job& job, const Goals& partitions);

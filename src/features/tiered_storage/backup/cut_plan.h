@@ -1,5 +1,6 @@
-// Decides which cuts a backup keeps, and what a restore at one of them gives to partitions and
-// groups (docs/internals/cuts.md). No clock, no store; any thread.
+// Decides which cuts a backup keeps, and which offsets a restore at one of them gives to partitions
+// and groups. A cut is an end offset for each partition, chosen so that it splits no transaction
+// (docs/internals/cuts.md). It uses neither clock nor store; any thread.
 #pragma once
 
 #include <map>
@@ -14,26 +15,30 @@ namespace moldau::backup {
 
 using Ends = std::map<base::TopicIdPartition, base::Offset>;
 
-// Oldest first.
+// Returns the backup's cuts, oldest first.
 [[nodiscard]] std::vector<wire::Cut> cuts_in(const wire::TierBackup& backup);
 
-// How far the store must have each partition, so that it has the cut's commit markers and what
-// their transactions have read. Only of topics that the backup has as tiered.
+// Returns the offset that the store must reach in each partition, so that it has the cut's commit
+// markers and the records that their transactions have read. It covers only the topics that are
+// tiered in the backup.
 [[nodiscard]] Ends needs_of(const wire::Cut& cut, const wire::TierBackup& backup);
-// A partition that `stored` lacks has nothing in the store.
+// Returns the entries of `needs` that `stored` does not reach. A partition that `stored` lacks has
+// nothing in the store.
 [[nodiscard]] Ends unmet(Ends needs, const Ends& stored);
 
-// Keeps the newest cut that the store reaches, the next one, and the last. Without the next one, a
-// store that always lags would never reach any.
+// Drops all cuts but the newest that the store reaches, the next one, and the last. Without the
+// next one, a store that always lags would never reach any cut.
 void drop_spare_cuts(std::vector<wire::Cut>& cuts, const wire::TierBackup& backup,
                      const Ends& stored);
 
-// Whether its cluster had any, as far as the backup and these cuts of it tell.
+// Returns whether the backup's cluster had transactions, as far as the backup and these cuts of it
+// show.
 [[nodiscard]] bool has_transactions(const wire::TierBackup& backup,
                                     const std::vector<wire::Cut>& cuts);
 
-// Each offset that a transaction has committed, before the cut or since, becomes what it was at the
-// cut. The others stay, since they are newer. The topics lose their names.
+// Resets each group offset that a transaction has committed, before the cut or since, to its value
+// at the cut. The other offsets are kept, since they are newer. Afterwards the consumer groups'
+// topics have ids but no names.
 void set_offsets_to_cut(std::vector<wire::TierGroups::Group>& groups, const wire::Cut& cut);
 
 }  // namespace moldau::backup

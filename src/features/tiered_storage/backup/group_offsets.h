@@ -1,5 +1,6 @@
-// The coordinators' side of backups and restores. It asks no ACL of a group or a topic: a backup
-// must not depend on what the brokers' principal may see. On the shard's loop.
+// The group coordinators' side of backups and restores. It checks no ACL of a group or a topic,
+// because a backup must not depend on what the brokers' principal may see. Call it on the shard's
+// loop.
 #pragma once
 
 #include "apis/api_context.h"
@@ -9,13 +10,15 @@
 
 namespace moldau::backup {
 
-// The groups of one partition of __consumer_offsets, which this broker must lead.
+// Returns the groups and offsets of one partition of __consumer_offsets, which this broker must
+// lead.
 rt::Task<wire::ReportTierResponse> read_groups(broker::ApiContext* shard,
                                                base::PartitionIndex index);
 
-// Commits those of the offsets in a wire::TierGroups that their groups lack. One error a group.
-// A copy of the disks also commits those that are higher than its own.
-// The response's `groups` has, for each group that keeps another offset, the first of these.
+// Commits those offsets of an encoded wire::TierGroups that the groups do not have yet. A cluster
+// on copied disks also commits offsets that are higher than its own. The response has one error
+// code for each group. For each group that keeps differing offsets, its `groups` has the first of
+// them.
 rt::Task<wire::ReportTierResponse> fill_groups(broker::ApiContext* shard, base::SharedBytes groups);
 
 }  // namespace moldau::backup

@@ -1,5 +1,5 @@
-// Job is one run of a command of `moldau tier` on this broker: who asked for what, how far it is,
-// and what it has found. Loop 0.
+// Job is one run of a `moldau tier` command on this broker. It holds the caller, the request, the
+// progress and the findings. Loop 0.
 #pragma once
 
 #include <algorithm>
@@ -30,9 +30,9 @@ class OlderRules;
 
 namespace word = wire::tier_word;
 
-// Of each kind. One more finding counts the others.
+// The most findings of each kind that a job lists. One further finding counts the rest.
 inline constexpr std::size_t kFindingsMax = 1'000;
-// Calls of one job to the store at a time.
+// The most calls that one job has in flight to the store.
 inline constexpr std::size_t kStoreCallsAtOnce = 16;
 
 class Job {
@@ -45,10 +45,10 @@ class Job {
   [[nodiscard]] const broker::RequestContext& caller() const { return caller_; }
   [[nodiscard]] const wire::ManageTierRequest& request() const { return request_; }
   [[nodiscard]] wire::ManageTierResponse& result() { return result_; }
-  // All topics when the request names none.
+  // Returns whether the job covers the topic. A request that names no topic covers all.
   [[nodiscard]] bool is_about(const base::TopicName& topic) const;
 
-  // How long the job waits without any progress.
+  // Returns how long the job waits without any progress.
   [[nodiscard]] base::Duration patience() const;
   [[nodiscard]] objects::Limit limit();
   [[nodiscard]] Shelf shelf(std::string_view cluster_id);
@@ -57,22 +57,22 @@ class Job {
   rt::Task<Outcome<void>> check_may_delete();
   rt::Task<objects::Result<tiering::Stored>> load(std::string cluster_id,
                                                   base::TopicIdPartition id);
-  // What lies directly in that folder.
+  // Lists the objects and folders that lie directly in this folder.
   rt::Task<Outcome<objects::Page>> list(std::string folder);
-  // The topics that the store has a note of deletion of.
+  // Returns the cluster's topics for which the store has a deletion note.
   rt::Task<Outcome<std::set<base::TopicId>>> deleted_topics(std::string cluster_id);
-  // One unit for each object that is being copied or read.
+  // Returns the semaphore of which each object being copied or read takes one unit.
   [[nodiscard]] rt::Semaphore& transfers() { return transfers_; }
   void stop() { stop_.request_stop(); }
   [[nodiscard]] bool stopped() const { return stop_.stop_requested(); }
-  // Between two looks at something. False when the job is stopped, or the deadline is over.
+  // Sleeps between two polls. Returns false if the job is stopped or the deadline has passed.
   rt::Task<bool> pause(base::Instant deadline,
                        base::Duration time = std::chrono::milliseconds(100));
 
   void begin_phase(std::string name, std::size_t steps = 0);
   void step(std::size_t count = 1) { result_.steps_done += static_cast<std::int64_t>(count); }
   void count(std::string_view name, std::size_t more = 1);
-  // Only alarm() makes the command fail.
+  // remark() and alarm() add a finding. Only alarm() makes the command fail.
   void remark(std::string_view kind, std::string subject, std::string text);
   void alarm(std::string_view kind, std::string subject, std::string text);
   void add(wire::ManageTierResponse::Finding finding);
@@ -86,16 +86,18 @@ class Job {
   };
 
   broker::BrokerServices* node_;
-  broker::ListenerInfo listener_;  // of the caller
+  // A copy of the caller's listener, since the job outlives the request.
+  broker::ListenerInfo listener_;
   broker::RequestContext caller_;
   wire::ManageTierRequest request_;
   wire::ManageTierResponse result_;
-  std::map<std::string, Tally> tallies_;  // by kind
+  // The number of findings of each kind.
+  std::map<std::string, Tally> tallies_;
   rt::Semaphore transfers_;
   rt::StopSource stop_;
 };
 
-// "orders-3"
+// Returns a partition's name, such as "orders-3".
 [[nodiscard]] std::string partition_text(const base::TopicName& topic, std::size_t index);
 [[nodiscard]] wire::ManageTierResponse::Backup summary_of(const wire::TierBackup& backup,
                                                           std::int32_t life, base::Timestamp now);
@@ -121,7 +123,7 @@ rt::Task<> for_each_index(Job* job, std::size_t count, std::size_t at_once, Owne
   co_await workers.join();
 }
 
-// The commands. An error ends one without a result.
+// These functions run the commands. An error ends a command without a result.
 rt::Task<Outcome<void>> tell_status(Job* job, OlderRules* rules);
 rt::Task<Outcome<void>> list_clusters(Job* job);
 rt::Task<Outcome<void>> check_objects(Job* job);

@@ -1,5 +1,5 @@
-// Going through the objects of a partition, which may be millions, with one page of its manifest
-// and one page of a listing at a time. Loop 0.
+// Iterates over the objects of a partition, which may be millions, while holding only one page of
+// its manifest and one page of a listing at a time. Loop 0.
 #pragma once
 
 #include <cstddef>
@@ -14,26 +14,30 @@
 
 namespace moldau::backup {
 
-// The parts of a manifest are its pages, and then its newest segments.
+// Returns the number of parts of a manifest: one for each page, and a last one for its newest
+// segments.
 [[nodiscard]] inline std::size_t parts_of(const tier::Manifest& manifest) {
   return manifest.pages.size() + 1;
 }
-// Those that have not expired, oldest first.
+// Returns the part's segments that have not expired, oldest first.
 rt::Task<objects::Result<std::vector<tier::Segment>>> segments_of_part(
     const tiering::Archive* archive, const tier::Manifest* manifest, std::size_t part);
 rt::Task<objects::Result<std::vector<tier::Segment>>> segments_of_page(
     const tiering::Archive* archive, tier::PageRef ref);
 
-// By the manifest as it is now. An absent object is lost only then: a leader may have replaced it.
+// Reloads the manifest, and returns whether it uses the object. Only then does an absent object
+// count as lost, since a leader may have replaced it.
 rt::Task<objects::Result<bool>> is_in_use(const tiering::Archive* archive, tier::ObjectId id);
 
-// The sizes of objects by listings, which cost a thousandth of asking for each.
+// Looks up the sizes of objects in listings, which takes a thousandth of the requests of asking for
+// each object.
 class ListedSizes {
  public:
   explicit ListedSizes(Job* job) : job_(job) {}
 
-  // Nothing when the listing lacks it. The keys of one folder must come in their order, as those
-  // of a manifest's segments do, with the index before the batches.
+  // Returns the object's size, or nullopt if the listing lacks it. The keys of one folder must be
+  // passed in ascending order, as a manifest's segments have them, with each index before its
+  // batches.
   rt::Task<objects::Result<std::optional<std::uint64_t>>> of(std::string key);
 
  private:
@@ -44,24 +48,26 @@ class ListedSizes {
   };
 
   Job* job_;
-  std::map<std::string, Listing> folders_;  // one more for each take-over
+  // One listing for each folder. Each take-over of a partition adds a folder.
+  std::map<std::string, Listing> folders_;
 };
 
-// Looks objects up in a manifest. It reads each page once if their base offsets rise.
+// Looks objects up in a manifest. It reads each page only once if the objects' base offsets rise.
 class NamedObjects {
  public:
   enum class Use : std::uint8_t { kInUse, kExpired, kUnnamed };
 
-  // Both outlive it.
+  // The archive and the manifest must outlive this object.
   NamedObjects(const tiering::Archive* archive, const tier::Manifest* manifest);
 
-  // The segments of a page that is garbage are kUnnamed.
+  // Returns how the manifest uses the object. The segments of a page that is garbage are kUnnamed.
   rt::Task<objects::Result<Use>> use_of(tier::ObjectId id);
 
  private:
   const tiering::Archive* archive_;
   const tier::Manifest* manifest_;
-  std::map<std::uint64_t, Use> in_manifest_;  // by nonce
+  // The use of each object that the manifest names directly, by its nonce.
+  std::map<std::uint64_t, Use> in_manifest_;
   const tier::PageRef* page_ = nullptr;
   std::map<std::uint64_t, Use> in_page_;
 };

@@ -17,25 +17,34 @@ namespace moldau::backup {
 struct StoredTopic {
   OldTopic topic;
   std::uint64_t bytes = 0;
-  base::Timestamp synced{0};   // of its newest manifest
-  base::Timestamp written{0};  // the latest time in its manifests; 0 when they have none
+  // The latest Manifest::synced of the topic's partitions.
+  base::Timestamp synced{0};
+  // The latest time of a sync or an upload in the topic's manifests, or 0 if they have none.
+  base::Timestamp written{0};
   base::ProducerId highest_producer_id{-1};
-  std::map<std::size_t, base::Offset> ends = {};  // of the partitions that have a manifest
-  std::string heir = {};                          // a cluster that has taken it over
-  std::int64_t switches = 0;                      // metadata::tier_switches() in the backup
+  // The end offsets of the partitions that have a manifest, by partition index.
+  std::map<std::size_t, base::Offset> ends = {};
+  // The id of a cluster that has taken the topic over. Empty if none has.
+  std::string heir = {};
+  // The topic's metadata::tier_switches() in the backup.
+  std::int64_t switches = 0;
   std::optional<wire::Cut::Topic> in_cut = std::nullopt;
 };
 
 struct OldCluster {
   bool has_backup = false;
-  wire::TierBackup backup;                      // empty when there is none
-  std::vector<StoredTopic> topics;              // that the job is about, by name
-  std::optional<wire::Cut> cut = std::nullopt;  // at which the restore ends
+  // The backup of the metadata. It is empty unless `has_backup` is set.
+  wire::TierBackup backup;
+  // The topics that the job covers, sorted by name.
+  std::vector<StoredTopic> topics;
+  // The cut at which the restore ends: an end offset for each partition that splits no transaction.
+  std::optional<wire::Cut> cut = std::nullopt;
 
   [[nodiscard]] base::Timestamp cut_time() const { return cut ? cut->time : base::kNoTimestamp; }
 };
 
-// Nothing when the request does not name exactly one cluster of the store; an alarm says why.
+// Reads the backup and the manifests of the requested cluster. Returns nullopt, with a finding that
+// says why, if the request does not name exactly one cluster in the store.
 rt::Task<Outcome<std::optional<OldCluster>>> read_old_cluster(Job* job);
 
 }  // namespace moldau::backup

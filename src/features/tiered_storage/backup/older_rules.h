@@ -1,6 +1,8 @@
-// OlderRules holds the rules that a copy of the disks has inherited against those in its original's
-// last backup, and tells its partitions where that backup's cut ends them. The file
-// moldau.tier-inherited keeps the former over restarts. Loop 0, except for the calls of partitions.
+// OlderRules serves a cluster that runs on a copy of another cluster's disks. It compares the rules
+// (ACLs, users, retention) inherited from those disks with the rules in the original cluster's last
+// backup, and gives each partition its end offset in that backup's cut. The file
+// moldau.tier-inherited keeps the inherited rules over restarts. Loop 0, except for the calls from
+// partitions.
 #pragma once
 
 #include <cstdint>
@@ -26,10 +28,12 @@ inline constexpr std::string_view kWaitsForRules =
 
 class OlderRules final : public tiering::Original {
  public:
-  // What the operator has to do, as clauses.
+  // The actions that the operator has to take, as clauses.
   struct Steps {
-    std::set<std::string> to_go_on;      // before the topic gets the store's newer records
-    std::set<std::string> to_take_over;  // before its settings apply to the store
+    // Actions needed before the topic gets the store's newer records.
+    std::set<std::string> to_go_on;
+    // Actions needed before a take-over applies the topic's settings to the store.
+    std::set<std::string> to_take_over;
   };
 
   explicit OlderRules(broker::BrokerServices& node);
@@ -39,7 +43,7 @@ class OlderRules final : public tiering::Original {
   void stop();
   rt::Task<> join() { co_await scope_.join(); }
 
-  // Reads the original's last backup, and chooses its cut, for the calls below.
+  // Reads the original cluster's last backup and chooses its cut. The calls below use the result.
   rt::Task<objects::Result<void>> look(objects::Limit limit);
   [[nodiscard]] Steps steps_for(const Topic& topic) const;
   [[nodiscard]] const Rules& inherited() const { return inherited_; }
@@ -60,22 +64,29 @@ class OlderRules final : public tiering::Original {
   rt::Task<objects::Result<bool>> compare_on_loop0(Topic topic);
 
   broker::BrokerServices* node_;
-  // At the start, or when this broker last knew that its cluster owns the store.
+  // The metadata at the broker's start, or from when it last knew that its cluster owns the store.
   broker::ImagePtr own_image_;
   config::Layers own_layers_;
   Rules inherited_;
-  base::Uuid inherited_in_;  // the era as a copy; zero if the cluster was never one
-  Rules original_;           // without topics if the store has no backup of an original
-  Shelf::Lives lives_;       // from which original_ was read,
-  base::Uuid read_in_;       // and in which era
+  // The id of the era as a copy for which `inherited_` was recorded. Zero if the cluster was never
+  // a copy.
+  base::Uuid inherited_in_;
+  // The original cluster's rules. They have no topics if the store has no backup of an original.
+  Rules original_;
+  // The listing of backups from which `original_` was read.
+  Shelf::Lives lives_;
+  // The id of the era in which `original_` was read.
+  base::Uuid read_in_;
   std::shared_ptr<const WayBack> way_back_ = std::make_shared<WayBack>();
-  std::unique_ptr<Job> job_;  // for the steps of a restore that partitions ask for
+  // The job that runs the restore steps which partitions request.
+  std::unique_ptr<Job> job_;
   std::uint64_t looks_ = 0;
   Outcome<void> last_look_;
   std::map<base::TopicId, std::string> logged_;
   rt::Mutex noting_;
   rt::Mutex looking_;
-  rt::Scope scope_;  // last: its frames use the members above
+  // Declared last, because its coroutines use the members above.
+  rt::Scope scope_;
 };
 
 }  // namespace moldau::backup

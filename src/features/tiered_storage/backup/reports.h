@@ -1,5 +1,5 @@
-// ReportTier, on both sides: what jobs and the writer of backups ask of the brokers of their
-// cluster.
+// Both sides of the ReportTier request, with which jobs and the backup writer query the brokers of
+// their cluster.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@ namespace moldau::backup {
 using PartitionReport = wire::ReportTierResponse::Partition;
 using PartitionReports = std::map<base::TopicIdPartition, PartitionReport>;
 
-// The numbers are sent between brokers (frozen).
+// How a broker authorizes requests. The numbers are sent between brokers (frozen).
 enum class Authorizer : std::int8_t {
   kUnknown = 0,
   kNone = 1,
@@ -25,17 +25,19 @@ enum class Authorizer : std::int8_t {
   kClosedWithoutAcls = 3,
 };
 
-// This broker's response. On the shard's loop.
+// Handles a ReportTier request on this broker. Call it on the shard's loop.
 rt::Task<wire::ReportTierResponse> report(broker::ApiContext* shard,
                                           wire::ReportTierRequest request);
 
-// Loop 0. One attempt; a broker that does not respond gives kBrokerNotAvailable.
+// Sends the request to one broker, without retries. A broker that does not respond gives
+// kBrokerNotAvailable. Loop 0.
 rt::Task<wire::ReportTierResponse> ask_broker(broker::BrokerServices* node, base::BrokerId id,
                                               wire::ReportTierRequest request);
-// Loop 0. Asks all brokers that are not fenced.
+// Sends the request to all brokers that are not fenced. Loop 0.
 rt::Task<std::vector<wire::ReportTierResponse>> ask_brokers(broker::BrokerServices* node,
                                                             wire::ReportTierRequest request);
-// Loop 0. Lacks the partitions whose leader has not responded, or is deposed.
+// Returns the leaders' reports on these topics. The result lacks the partitions whose leader has
+// not responded or is deposed. Loop 0.
 rt::Task<PartitionReports> ask_leaders(broker::BrokerServices* node,
                                        std::vector<base::TopicId> topics, bool copy_now);
 

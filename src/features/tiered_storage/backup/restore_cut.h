@@ -1,4 +1,5 @@
-// Finds the cut at which a restore ends, and tells the operator of it. Loop 0.
+// Chooses the cut at which a restore ends, and reports it to the operator. A cut is an end offset
+// for each partition, chosen so that it splits no transaction. Loop 0.
 #pragma once
 
 #include <optional>
@@ -12,20 +13,24 @@ namespace moldau::backup {
 
 struct ChosenCut {
   std::optional<wire::Cut> cut;
-  bool matters = false;   // the cluster had transactions
-  std::string held_back;  // a clause: why there is none, or none as new as the backup
+  // True if the cluster had transactions.
+  bool matters = false;
+  // A clause that says why there is no cut, or none as new as the backup.
+  std::string held_back;
 };
 
-// The newest of the backup's cuts that the manifests reach. The topics of the job play no part, so
-// topics that are restored one by one end at the same cut.
+// Returns the newest of the backup's cuts that the manifests reach. The job's choice of topics
+// plays no part, so topics that are restored one by one end at the same cut.
 rt::Task<Outcome<ChosenCut>> choose_cut(Job* job, const wire::TierBackup* backup);
 
-// Completes the last of the result's backups.
+// Adds the cut's age to the last backup in the job's result, and a finding if a needed cut is
+// missing or older than the backup.
 void tell_cut(Job& job, const ChosenCut& chosen);
-// Both steps, for a command that only looks.
+// Chooses the cut and reports it, for a command that changes nothing.
 rt::Task<> look_at_cut(Job* job, const wire::TierBackup* backup);
 
-// Names the topics that the job leaves out, although transactions tie them to its own.
+// Adds a finding for each topic that the job leaves out, although it shares transactions with a
+// topic that the job restores.
 void tell_tied_topics(Job& job, const wire::Cut& cut, const wire::TierBackup& backup);
 
 }  // namespace moldau::backup

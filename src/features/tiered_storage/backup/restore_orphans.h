@@ -1,5 +1,6 @@
-// A restore from CLUSTER-ID.rescued first copies into that folder the records that only orphans of
-// that cluster have. This needs no leader, so it works for a cluster that is lost. Loop 0.
+// A restore from the rescue folder CLUSTER-ID.rescued first copies into that folder the records
+// that only the cluster's orphans have, the objects that no manifest names. This needs no leader,
+// so it works for a cluster that is lost. Loop 0.
 #pragma once
 
 #include <string>
@@ -10,20 +11,23 @@
 
 namespace moldau::backup {
 
-// Does nothing for a restore from another folder, or of named topics.
+// Copies the orphans' records to the rescue folder. It does nothing for a restore from another
+// folder, or of named topics.
 rt::Task<Outcome<void>> gather_orphans(Job* job);
-// The same for one partition of this cluster, whatever the request is.
+// Copies the records of one partition's orphans to this cluster's rescue folder, whatever the job's
+// request is.
 rt::Task<Outcome<void>> gather_own_orphans(Job* job, base::TopicIdPartition id);
 
-// A damaged manifest names nothing, like an absent one. It keeps its version, to be replaced.
+// Loads a manifest, and returns an empty one in place of a damaged one. The result keeps the
+// damaged object's version, so that a commit can replace it.
 rt::Task<objects::Result<tiering::Stored>> load_unless_damaged(Job* job,
                                                                const tiering::Archive* archive);
 [[nodiscard]] inline bool is_lost(const tier::Manifest& manifest) { return manifest.sequence == 0; }
-// The segments of a page that is lost are orphans too.
+// Returns the segments that the manifest does not name, including those of a lost page.
 rt::Task<objects::Result<std::vector<tier::ObjectId>>> unnamed_segments(
     const tiering::Archive* archive, tier::Manifest manifest);
 
-// A clause with the command.
+// Returns a clause with the command that restores the orphans' records.
 [[nodiscard]] std::string how_to_restore_orphans(std::string_view cluster_id);
 
 }  // namespace moldau::backup

@@ -1,5 +1,5 @@
-// Decides what a restore makes of a topic, and of the settings of brokers and groups. No clock, no
-// store; any loop.
+// Decides how a restore recreates a topic, and the settings of brokers and groups. It uses neither
+// clock nor store; any loop.
 #pragma once
 
 #include <cstdint>
@@ -17,14 +17,16 @@
 
 namespace moldau::backup {
 
-// A topic of the old cluster, by the backup and by its manifests.
+// A topic of the old cluster, as the backup and its manifests describe it.
 struct OldTopic {
   base::TopicId id;
   base::TopicName name;
   std::int32_t partitions = 0;
-  std::int16_t replicas = -1;  // -1: not known
+  // The replication factor, or -1 if it is not known.
+  std::int16_t replicas = -1;
   config::Values settings = {};
-  // Nothing for a topic that is newer than the backup.
+  // The result of settings_in_force() in the old cluster. Nullopt for a topic that is newer than
+  // the backup.
   std::optional<config::Values> in_force = std::nullopt;
   bool tiered = false;
   bool was_compacted = false;
@@ -40,39 +42,44 @@ struct NewCluster {
 struct TopicPlan {
   std::int16_t replicas = -1;
   config::Values settings;
-  std::vector<std::string> changes;  // clauses about what differs from the old topic
+  // Clauses that say how the new topic differs from the old one.
+  std::vector<std::string> changes;
 };
 
-// When each life of a cluster id wrote its last backup; 0 where none can be read.
+// When each backup generation of a cluster id (see BackupFolder) wrote its last backup, or 0 if
+// none of its backups can be read.
 using LifeTimes = std::map<std::int32_t, base::Timestamp>;
 
-// Which life had a topic that is in no backup, by when it was last written: `restored` unless the
-// times speak against it. 0: none, so it was deleted, or its life has left no backup.
+// Returns the backup generation that had a topic which is in no backup, judged by when the topic
+// was last written. That is `restored` unless the times speak against it. 0 means no generation:
+// the topic was deleted, or its generation has left no backup.
 [[nodiscard]] std::int32_t life_of_topic(base::Timestamp written, const LifeTimes& lives,
                                          std::int32_t restored);
 
-// The error says that the residency rule among the settings excludes a store in that region.
+// Fails if the residency rule in the topic's settings excludes a store in this region.
 [[nodiscard]] std::expected<void, std::string> check_store_region(const base::TopicName& topic,
                                                                   const config::Values& settings,
                                                                   const std::string& region);
 
-// The error says why this cluster may not have the topic.
+// Plans the restored topic. The error says why this cluster may not have it.
 [[nodiscard]] std::expected<TopicPlan, std::string> plan_topic(const OldTopic& old,
                                                                const NewCluster& cluster);
 
-// A copy that gets markers which its source lacks cannot go on copying.
+// Turns a mirror topic into an ordinary one. A mirror cannot continue once it gets transaction
+// markers that its source lacks.
 void end_mirroring(TopicPlan& plan);
 
-// The last part of a plan, once the topic's ends are known: its lineage, and its term's epochs.
+// Completes a plan once the topic's end offsets are known. It adds the promotion history, by which
+// cluster links know the topic, and the leader epochs of its new writer period.
 void plan_term(TopicPlan& plan, const OldTopic& old, links::Restore restore);
 
-// The value with which a setting for all brokers is restored: a minimum of racks or regions is
-// lowered to what this cluster has.
+// Returns the value with which a cluster-wide broker setting is restored. A minimum of racks or
+// regions is lowered to what this cluster has.
 [[nodiscard]] std::string value_for_all_brokers(const std::string& key, const std::string& value,
                                                 const metadata::Image& image);
 
-// Why a setting for all brokers is not restored; empty when it is. `has_topics`: the cluster has
-// topics that are not from the restore.
+// Returns why a cluster-wide broker setting is not restored, or an empty string if it is.
+// `has_topics` says that the cluster has topics that are not from the restore.
 [[nodiscard]] std::string why_not_for_all_brokers(std::string_view key, std::string_view value,
                                                   const metadata::Image& image, bool has_topics);
 

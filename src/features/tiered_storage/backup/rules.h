@@ -1,5 +1,6 @@
-// The rules that decide who reads a topic's records and how long they stay, and where those that a
-// copy of the disks has inherited are laxer than its original's. No clock, no store; any thread.
+// The rules that decide who may read a topic's records and how long they are kept. These functions
+// find where a cluster on copied disks has inherited laxer rules than the original cluster had
+// last. They use neither clock nor store; any thread.
 #pragma once
 
 #include <map>
@@ -18,32 +19,42 @@ namespace moldau::backup {
 
 struct Rules {
   [[nodiscard]] static Rules of(const wire::TierBackup& backup);
-  // Empty for a topic that it lacks.
+  // Returns the topic's settings, which are empty for an unknown topic.
   [[nodiscard]] config::Values settings_of(const base::TopicId& topic) const;
 
   metadata::AclSet acls;
-  std::set<std::string> user_resources;  // that those name
+  // The names of the user resources that the ACLs mention.
+  std::set<std::string> user_resources;
   std::map<std::string, metadata::UserItem> users;
-  std::optional<config::Values> tokens;  // expiries by token_digest(); not in an older backup
-  std::map<base::TopicId, config::Values> topics;  // their own settings, and those in force
-  config::Values bindings;                         // of principals to regions, by broker
+  // The delegation tokens' expiry times by token_digest(). Nullopt for an older backup, which lacks
+  // them.
+  std::optional<config::Values> tokens;
+  // Each topic's own settings, together with its settings_in_force().
+  std::map<base::TopicId, config::Values> topics;
+  // By broker, the setting that binds principals to regions. The empty name stands for all brokers.
+  config::Values bindings;
   config::Era era;
 };
 
-// The values of `there` that `here` needs in order to delete no more. Both have those in force.
+// Returns the settings of `there` that `here` must adopt in order to delete no more records than
+// `there` does. Both must include their settings_in_force().
 [[nodiscard]] config::Values settings_that_keep(const config::Values& here,
                                                 const config::Values& there);
 
-// What has changed between `inherited` and `here` is the choice of this cluster's operator.
+// The three sets of rules to compare. A difference between `inherited` and `here` is a choice of
+// this cluster's operator.
 struct RuleSides {
   const metadata::Image* here = nullptr;
   const Rules* inherited = nullptr;
-  const Rules* original = nullptr;            // null without a backup
-  std::optional<metadata::AclPolicy> policy;  // nothing without an authorizer
+  // The original cluster's rules, or null if it has left no backup.
+  const Rules* original = nullptr;
+  // Nullopt if the broker has no authorizer.
+  std::optional<metadata::AclPolicy> policy;
   base::Timestamp now{0};
 };
 
-// What the operator has to do so that nobody reads the topic whom the original has shut out.
+// Returns the actions that the operator has to take, so that nobody can read the topic whom the
+// original cluster has shut out.
 [[nodiscard]] std::set<std::string> steps_to_guard(const RuleSides& sides,
                                                    const metadata::Topic& topic,
                                                    const config::Values& written_with);

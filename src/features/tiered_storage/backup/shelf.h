@@ -1,7 +1,8 @@
-// The backups of one cluster id in the store: CLUSTER-ID/backups/LIFE-NUMBER. A life is one cluster
-// that has had the id. No object is ever replaced, and a cluster removes only those of its own
-// life. A backup that is too large for a conditional write lies in LIFE-NUMBER-NONCE, and counts
-// once LIFE-NUMBER names it. One loop.
+// BackupFolder reads and writes the backups of one cluster id, whose keys are
+// CLUSTER-ID/backups/LIFE-NUMBER. A "life" is a backup generation: the backups of one of the
+// clusters that have had this id. No object is ever replaced, and a cluster removes only those of
+// its own generation. A backup that is too large for a conditional write lies in LIFE-NUMBER-NONCE,
+// and counts once LIFE-NUMBER points to it. One loop.
 #pragma once
 
 #include <cstddef>
@@ -19,10 +20,10 @@
 
 namespace moldau::backup {
 
-// Of each life.
+// The number of backups that are kept of each backup generation.
 inline constexpr std::size_t kBackupsKept = 12;
 
-// The error is a clause for an operator.
+// A result whose error is a clause for an operator.
 template <class T>
 using Outcome = std::expected<T, std::string>;
 
@@ -36,35 +37,37 @@ template <class T>
   }
 }
 
-// "b" of "a/b/".
+// Returns the last name in a folder's key: "b" for "a/b/".
 [[nodiscard]] std::string folder_name(std::string_view folder);
 
-// The newest backup of a life that can be read.
+// The newest readable backup of a backup generation (`life`).
 struct NewestBackup {
   std::int32_t life = 0;
   std::optional<wire::TierBackup> backup;
-  std::vector<std::string> damaged;  // a sentence for each newer one
+  // One sentence for each newer backup that cannot be read.
+  std::vector<std::string> damaged;
 };
 
 class Shelf {
  public:
-  // The numbers of each life, rising.
+  // The numbers of the backups in each backup generation, in ascending order.
   using Lives = std::map<std::int32_t, std::vector<std::int64_t>>;
 
   Shelf(rt::Loop& loop, objects::Store& store, std::string_view cluster_id, objects::Limit limit);
 
   rt::Task<Outcome<void>> list();
-  // As list() has found them.
+  // Returns the backups that list() has found.
   [[nodiscard]] const Lives& lives() const { return lives_; }
-  // How the keys of that life begin.
+  // Returns the prefix of the keys of this backup generation.
   [[nodiscard]] std::string keys_of(std::int32_t life) const;
   rt::Task<Outcome<NewestBackup>> newest(std::int32_t life);
-  // Behind the last that list() has found of that life. False when another writer was first.
-  // `held`: the oldest stay too, since they may be the original's.
+  // Writes the backup after the last one that list() has found in this generation. Returns false if
+  // another writer was first. With `held` (deletions are on hold), the oldest backups are kept too,
+  // since they may be the original cluster's.
   rt::Task<Outcome<bool>> append(std::int32_t life, wire::TierBackup backup, bool held = false);
 
  private:
-  // A backup, or why it cannot be used.
+  // A backup, or the reason why it cannot be used.
   using Read = std::expected<wire::TierBackup, std::string>;
   struct LargeObject {
     std::int32_t life = 0;
@@ -82,7 +85,8 @@ class Shelf {
   std::string prefix_;
   objects::Limit limit_;
   Lives lives_;
-  std::vector<LargeObject> large_;  // also those that no backup names
+  // The objects of large backups, including those that no backup points to.
+  std::vector<LargeObject> large_;
 };
 
 }  // namespace moldau::backup

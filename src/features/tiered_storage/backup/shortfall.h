@@ -1,5 +1,5 @@
-// Compares a partition's manifest with its leader and with a cut, for `status`, `sync`, `check` and
-// `restore`. No clock, no store; any loop.
+// Compares a partition's manifest with its leader's offsets and with a backup's cut, for `moldau
+// tier status`, `sync`, `check` and `restore`. It uses neither clock nor store; any loop.
 #pragma once
 
 #include <optional>
@@ -13,19 +13,24 @@
 namespace moldau::backup {
 
 struct PartitionEnds {
-  std::string name;                          // "orders-3"
-  const tier::Manifest* manifest = nullptr;  // null: the store has none
-  // A report from before the manifest was read. Null in a restore, which has no leader to ask.
+  // The partition's name, such as "orders-3".
+  std::string name;
+  // Null if the store has no manifest of the partition.
+  const tier::Manifest* manifest = nullptr;
+  // The leader's report from before the manifest was read. Null in a restore, which has no leader
+  // to ask.
   const wire::ReportTierResponse::Partition* leader = nullptr;
-  base::Offset cut_end = base::kNoOffset;  // in the backup's newest cut
-  bool is_held = false;                    // the cluster's deletions are on hold
+  // The partition's end offset in the backup's newest cut.
+  base::Offset cut_end = base::kNoOffset;
+  // True if the cluster's deletions are on hold, because it may be a copy.
+  bool is_held = false;
 };
 
-// The gravest way in which the manifest falls short, if any.
+// Returns a finding for the most serious way in which the manifest falls short, or nullopt.
 [[nodiscard]] std::optional<wire::ManageTierResponse::Finding> find_shortfall(
     const PartitionEnds& ends);
 
-// A sentence with the command for the lost range at that offset.
+// Returns a sentence with the `moldau tier give-up` command for the lost range at this offset.
 [[nodiscard]] std::string how_to_give_up(std::string_view partition, base::Offset offset);
 
 }  // namespace moldau::backup

@@ -1,17 +1,22 @@
-// What the commands of `moldau tier` say and do about the cluster's era. Loop 0.
+// Reports and changes which cluster owns the object store, for the commands of `moldau tier`. A
+// cluster on a copy of another's disks only reads the store until it takes it over
+// (docs/internals/eras.md). Loop 0.
 #pragma once
 
 #include "backup/job.h"
 
 namespace moldau::backup {
 
-// Until this broker has seen in the store whether it is a copy, unless the store fails.
+// Waits until this broker has learned from the store whether its cluster is a copy. It returns
+// early if the store fails.
 rt::Task<> await_tenure(Job* job);
-// Makes a copy of the disks the cluster that may change the store. It leaves any other as it is.
+// Makes a cluster on copied disks the store's owner. A cluster that already owns it stays as it is.
 rt::Task<Outcome<void>> take_over_store(Job* job, OlderRules* rules);
-// In a copy: adds a finding for each step that a topic waits for.
+// In a cluster on copied disks, adds a finding for each operator's action that a topic waits for.
 rt::Task<> tell_waiting_topics(Job* job, OlderRules* rules);
-// Adds a finding for a copy, and for a cluster that could not tell one. True for a copy.
+// Reports whether this cluster owns the object store. It adds a finding if the cluster runs on
+// copied disks, has its deletions on hold, or has a moldau.version too low to keep a copy out.
+// Returns true if it runs on copied disks.
 bool tell_tenure(Job& job);
 
 }  // namespace moldau::backup

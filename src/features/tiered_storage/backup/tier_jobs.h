@@ -1,4 +1,5 @@
-// The feature behind `moldau tier`: it serves ManageTier and ReportTier, and writes the backups.
+// Creates the broker feature behind `moldau tier`. It serves the ManageTier and ReportTier
+// requests, and writes the backups.
 #pragma once
 
 #include <memory>

@@ -1,6 +1,6 @@
-// Disks that are behind the store come back by the steps of `moldau tier restore`, in place: each
-// log goes on to the cut of the original's last backup, and the take-over gives the groups their
-// offsets. Loop 0.
+// Brings a cluster whose disks are older than the store up to date in place, with the steps of
+// `moldau tier restore`. Each log continues to the cut in the original cluster's last backup (end
+// offsets that split no transaction), and the take-over gives the groups their offsets. Loop 0.
 #pragma once
 
 #include <cstdint>
@@ -19,16 +19,19 @@ struct WayBack {
   rt::Task<objects::Result<base::Offset>> end_for(Job* job,
                                                   tiering::Original::Resumption log) const;
 
-  OldCluster old;  // without topics
+  // The original cluster's backup and cut. Its `topics` is empty.
+  OldCluster old;
   std::int32_t life = 0;
-  std::string held_back;  // why a cluster with transactions has no cut, or an older one
+  // Why a cluster with transactions has no cut, or only one that is older than its backup.
+  std::string held_back;
   std::map<base::TopicId, wire::Cut::Topic> in_cut;
 };
 
 rt::Task<Outcome<WayBack>> find_way_back(Job* job, NewestBackup last);
 
-// Before a take-over: names what does not reach the cut, and raises the groups' offsets. False when
-// a job would repeat its transactions; an alarm says why. `reports` has each tiered partition.
+// Prepares a take-over: it reports the partitions that do not reach the cut, and raises the groups'
+// offsets. Returns false, with a finding that says why, if an application would repeat its
+// transactions. `reports` must have each tiered partition.
 rt::Task<Outcome<bool>> end_way_back(Job* job, const WayBack* way, const Rules* inherited,
                                      PartitionReports reports);
 

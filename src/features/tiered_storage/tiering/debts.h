@@ -1,8 +1,8 @@
 // Finds the records that are deleted from a topic but are still in the store, which is called a
 // debt. Each debt follows from stored state: the manifest is compared with the log's start offset
-// and compaction progress, and with the metadata's count of how often tiered storage was turned off
-// for the topic (its "switches"). So no restart, election or change of settings forgets a debt. One
-// loop.
+// and compaction progress, and with the topic's "switches", a number in the metadata that rises
+// each time tiered storage is turned off for it. So no restart, election or change of settings
+// forgets a debt. One loop.
 #pragma once
 
 #include <cstdint>

@@ -31,7 +31,7 @@ namespace moldau::objects::internal {
                                             " MiB, which is too much to handle at once");
 }
 
-// The piece of a source that begins there.
+// Reads up to `piece_bytes` of the source, starting at `position`.
 [[nodiscard]] inline rt::Task<Result<base::SharedBytes>> read_piece(Source* source,
                                                                     std::uint64_t position,
                                                                     std::size_t piece_bytes) {

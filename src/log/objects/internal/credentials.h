@@ -1,5 +1,5 @@
-// Credentials holds the access key to sign with, and the authorities that vouch for the store.
-// One loop.
+// Credentials holds the access key that signs S3 requests, and the certificate authorities that the
+// store's TLS is verified with. One loop.
 #pragma once
 
 #include <memory>
@@ -13,21 +13,23 @@
 
 namespace moldau::objects::internal {
 
-// What went wrong, as a clause after the server's name.
+// Describes an HTTP error as a clause that follows the server's name.
 [[nodiscard]] std::string http_clause(const client::HttpError& error);
 
 class Credentials {
  public:
-  // The settings outlive it.
+  // The settings must outlive this object.
   Credentials(rt::Loop& loop, const S3Settings& settings);
 
-  // One attempt. A key that is due for renewal is used while that fails.
+  // Returns the access key, with at most one attempt to fetch it. A key that is due for renewal
+  // stays in use while the renewal fails.
   [[nodiscard]] rt::Task<Result<AccessKey>> get(Limit limit);
-  // The store has refused the key. True if get() may yield another.
+  // Drops a temporary key that the store has rejected. Returns true if get() may return another
+  // key.
   bool discard();
-  // Null for a store without TLS.
+  // Returns the TLS context, or null for a store without TLS.
   [[nodiscard]] rt::Task<Result<rt::TlsContextRef>> trust(rt::StopToken token);
-  // A handshake has failed: the file of authorities may have been renewed.
+  // Reloads the CA file, which may have been renewed. Call it after a failed handshake.
   rt::Task<> refresh_trust(rt::StopToken token) { co_await trust_.refresh(loop_, token); }
 
  private:

@@ -1,5 +1,5 @@
-// S3Client signs a request, sends it, and sends it again while that may help. It says what the
-// responses mean as errors of a store. One loop.
+// S3Client signs a request, sends it, and retries while that may help. It translates the responses
+// into the errors of a Store. One loop.
 #pragma once
 
 #include <cstddef>
@@ -18,24 +18,29 @@ inline constexpr const char* kCrcAlgorithmField = "x-amz-checksum-algorithm";
 
 struct S3Request {
   std::string method;
-  std::string key;  // without the store's prefix; empty for the bucket
+  // The object's key without the store's prefix. It is empty for a request about the bucket.
+  std::string key;
   Pairs query{};
   Pairs fields{};
   base::SharedBytes body{};
-  // It changes an object, so an attempt without a clear response makes its outcome unknown.
+  // True if the request changes an object, so that an attempt without a clear response makes its
+  // outcome unknown.
   bool writes = false;
-  // The server may be silent for long, and sends 200 before it knows the outcome. The response is
-  // a success only if it has this root with an ETag.
+  // Set for requests where the server may be silent for long, and sends 200 before it knows the
+  // outcome. The response is then a success only if its XML has this root element with an ETag.
   const char* result_root = nullptr;
-  std::size_t body_bytes_max = kXmlBytesMax;  // of the response
+  // The size limit of the response's body.
+  std::size_t body_bytes_max = kXmlBytesMax;
 };
 
 struct S3Failure {
-  Error error;        // kUnknown takes the place of `cause` after an unclear attempt of a write
-  Error::Kind cause;  // of the last attempt
+  // The error for the caller. Its kind is `cause`, or kUnknown after an unclear attempt of a write.
+  Error error;
+  // Why the last attempt failed.
+  Error::Kind cause;
 };
 
-// A status of 2xx, or 416 for a range.
+// A success is a response with a status of 2xx, or with 416 to a request for a range.
 using S3Outcome = std::expected<client::HttpReply, S3Failure>;
 
 class S3Client {
@@ -46,16 +51,18 @@ class S3Client {
   S3Client& operator=(const S3Client&) = delete;
 
   [[nodiscard]] const S3Settings& settings() const { return settings_; }
-  // The server's clock, as far as it is known.
+  // Returns the server's time, as far as its responses have shown it.
   [[nodiscard]] base::Timestamp server_now() const {
     return base::Timestamp(loop_->wall_now().value() + skew_ms_);
   }
 
-  // False once the server has refused a request with a field of CRC-32C, and taken it without.
+  // Returns false once the server has rejected a request with a CRC-32C header, and accepted it
+  // without.
   [[nodiscard]] bool sends_crc() const { return sends_crc_; }
-  // A response had a field of Google Cloud Storage.
+  // Returns true once a response has had a header of Google Cloud Storage.
   [[nodiscard]] bool is_google() const { return is_google_; }
-  // A response had the id of a version. Asking the bucket would need one more permission.
+  // Returns true once a response has had a version id. Asking the bucket whether it has versioning
+  // would need one more permission.
   [[nodiscard]] bool is_versioned() const { return is_versioned_; }
 
   [[nodiscard]] rt::Task<S3Outcome> send(S3Request request, Limit limit);
@@ -73,8 +80,8 @@ class S3Client {
   S3Settings settings_;
   Credentials credentials_;
   std::int64_t skew_ms_ = 0;
-  // The server has repeated our CRC-32C. One that does not, as SeaweedFS 4.18, ignores it and the
-  // SHA-256 too, and checks only an MD5.
+  // True if the server has echoed our CRC-32C. A server that does not, such as SeaweedFS 4.18,
+  // ignores both that and the SHA-256, and checks only an MD5.
   bool checks_crc_ = false;
   bool sends_crc_ = true;
   bool is_google_ = false;

@@ -1,5 +1,5 @@
-// The texts of S3 and of the services that give credentials: XML, JSON, times and ranges. Each
-// reader yields nothing for a text that is not what it expects. Pure; any thread.
+// Parses and formats the texts of S3 and of the credential services: XML, JSON, times and ranges.
+// Each parser returns nullopt for a text that is not what it expects. Pure; any thread.
 #pragma once
 
 #include <cstdint>
@@ -14,16 +14,16 @@
 
 namespace moldau::objects::internal {
 
-// What a server said, fit for a message: short, and printable ASCII.
+// Makes a server's text fit for a message: short, and printable ASCII.
 [[nodiscard]] std::string printable(std::string_view text);
-// Not empty, and safe as the value of a field of a request.
+// Returns whether the text is not empty, and is safe as the value of an HTTP header.
 [[nodiscard]] bool is_field_value(std::string_view text);
 
-// "20130524T000000Z"
+// Formats a time as "20130524T000000Z".
 [[nodiscard]] std::string compact_time(base::Timestamp time);
-// "2013-05-24T00:00:00.000Z", to the second.
+// Parses a time like "2013-05-24T00:00:00.000Z", to the second.
 [[nodiscard]] std::optional<base::Timestamp> parse_iso_time(std::string_view text);
-// "Fri, 24 May 2013 00:00:00 GMT"
+// Parses a time like "Fri, 24 May 2013 00:00:00 GMT".
 [[nodiscard]] std::optional<base::Timestamp> parse_http_time(std::string_view text);
 
 struct ContentRange {
@@ -31,7 +31,7 @@ struct ContentRange {
   std::uint64_t count = 0;
   std::uint64_t total = 0;
 };
-// "bytes 0-9/443"
+// Parses a Content-Range header like "bytes 0-9/443".
 [[nodiscard]] std::optional<ContentRange> parse_content_range(std::string_view text);
 
 struct ServerError {
@@ -39,13 +39,14 @@ struct ServerError {
   std::string message;
   std::string region;
 };
-// S3's <Error>, or STS's <ErrorResponse>. The texts are printable.
+// Parses S3's <Error> or STS's <ErrorResponse>. The resulting texts are printable.
 [[nodiscard]] std::optional<ServerError> parse_error(std::string_view xml);
-// The text of `child` in the element `root`; nothing when it is missing or empty.
+// Returns the text of `child` in the element `root`, or nullopt if it is missing or empty.
 [[nodiscard]] std::optional<std::string> parse_child(std::string_view xml, const char* root,
                                                      const char* child);
 
-// Of ListObjectsV2, with the keys as the bucket has them.
+// Parses a response to ListObjectsV2. The keys are the bucket's, so they include the store's
+// prefix.
 [[nodiscard]] std::optional<Page> parse_listing(std::string_view xml);
 
 struct Upload {
@@ -55,16 +56,18 @@ struct Upload {
 };
 struct Uploads {
   std::vector<Upload> uploads;
-  std::string next_key;  // empty on the last page
+  // The key at which the next page starts. It is empty on the last page.
+  std::string next_key;
   std::string next_id;
 };
 [[nodiscard]] std::optional<Uploads> parse_uploads(std::string_view xml);
 
 struct Part {
   std::string etag;
-  std::string crc32c;  // empty for a copied part
+  // The part's checksum. It is empty for a copied part.
+  std::string crc32c;
 };
-// The body of CompleteMultipartUpload.
+// Returns the body of a CompleteMultipartUpload request.
 [[nodiscard]] std::string completion_text(const std::vector<Part>& parts);
 
 struct LeasedKey {
@@ -73,9 +76,9 @@ struct LeasedKey {
   base::Secret session_token;
   base::Timestamp expires;
 };
-// Of AssumeRoleWithWebIdentity.
+// Parses a response to AssumeRoleWithWebIdentity.
 [[nodiscard]] std::optional<LeasedKey> parse_assumed_role(std::string_view xml);
-// Of the instance metadata service, or of a container's endpoint.
+// Parses the credentials from the instance metadata service, or from a container's endpoint.
 [[nodiscard]] std::optional<LeasedKey> parse_instance_role(std::string_view json);
 
 }  // namespace moldau::objects::internal

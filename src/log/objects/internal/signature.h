@@ -1,4 +1,4 @@
-// AWS's Signature Version 4, in the field Authorization. Pure; any thread.
+// Signs requests with AWS's Signature Version 4, in the Authorization header. Pure; any thread.
 // Source: Amazon S3 API Reference, "Signature Calculations for the Authorization Header".
 #pragma once
 
@@ -15,21 +15,26 @@ using Pairs = std::map<std::string, std::string>;
 
 struct RequestHead {
   std::string method;
-  std::string path;          // not encoded
-  Pairs query{};             // not encoded; the names need no encoding
-  Pairs fields{};            // names in lower case
-  bool is_verbatim = false;  // `path` comes from a URL, with its query; not for sign()
+  // The path, not URI-encoded.
+  std::string path;
+  // The query parameters, not URI-encoded. Their names must need no encoding.
+  Pairs query{};
+  // The HTTP headers, with their names in lower case.
+  Pairs fields{};
+  // True if `path` comes from a URL with its query, and is sent as it is. sign() cannot sign that.
+  bool is_verbatim = false;
 };
 
-// All but letters, digits and "-._~" become %XX; in a path, '/' stays.
+// Encodes all characters but letters, digits and "-._~" as %XX. In a path, '/' is kept too.
 [[nodiscard]] std::string uri_encoded(std::string_view text, bool is_path = false);
-// "a=1&b="
+// Formats a query string like "a=1&b=".
 [[nodiscard]] std::string query_text(const Pairs& query);
 [[nodiscard]] std::string sha256_hex(std::string_view bytes);
 
-// Signs all fields, which must include host and x-amz-content-sha256, and adds its own.
+// Signs all headers, which must include host and x-amz-content-sha256, and adds the headers of the
+// signature.
 void sign(RequestHead& head, const AccessKey& key, std::string_view region, base::Timestamp now);
-// The request up to its body.
+// Returns the request line and the headers, as they are sent before the body.
 [[nodiscard]] std::string head_text(const RequestHead& head);
 
 }  // namespace moldau::objects::internal
