@@ -1,6 +1,6 @@
-// ActivityRecorder keeps what the web console shows of a broker's past. The load is sampled from
-// the start, which costs each loop one message a period. Rates of topics and lags of groups cost
-// more, so nothing is done for them until a console asks. Loop 0.
+// ActivityRecorder keeps the history of a broker's activity that the web console shows. The load is
+// sampled from startup on, which costs each loop one message per period. Topic rates and consumer
+// group lags cost more, so they are not collected until a console asks. It lives on loop 0.
 #pragma once
 
 #include <chrono>
@@ -18,11 +18,12 @@
 
 namespace moldau::broker {
 
-// Committed offsets of a broker whose lag the console tells.
+// The console shows the lag of at most this many committed offsets per broker.
 inline constexpr std::size_t kActivityOffsetsMax = 50'000;
-// Groups of a broker that have a history.
+// A broker keeps a lag history for at most this many groups.
 inline constexpr std::size_t kLagHistoriesMax = 128;
-// After the last look of a console, lags are sampled on for so long, if they are so few.
+// After a console's last request, lags are still sampled for this long, provided that there are at
+// most kUnwatchedOffsetsMax committed offsets.
 inline constexpr auto kLagSamplingTime = std::chrono::hours(24);
 inline constexpr std::size_t kUnwatchedOffsetsMax = 2'000;
 
@@ -48,7 +49,7 @@ class ActivityRecorder final : public ActivitySource {
   };
 
  private:
-  // What is kept while consoles look at topics.
+  // The state for computing topic rates, which is kept only while consoles ask for them.
   struct Rates {
     base::Instant at;
     std::map<base::TopicName, Flow> totals;

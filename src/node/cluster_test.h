@@ -1,5 +1,6 @@
-// Three combined nodes on simulated machines, and a client on a fourth: what the tests of
-// replication run on. Nodes have the ids 1 to 3. Called from outside the loops.
+// TestCluster runs three combined broker and controller nodes on simulated machines, and a client
+// on a fourth, for the tests of replication. The nodes have the ids 1 to 3. Call its methods from
+// outside the loops.
 #pragma once
 
 #include <algorithm>
@@ -66,7 +67,7 @@ class TestCluster {
     members_.at(id).broker.reset();
     machine(id).crash(sim::CrashKind::kProcess);
   }
-  // `without`: a directory that is removed first.
+  // Restarts a node. If `without` names a directory, that directory is removed first.
   void restart(int id, const std::string& without = "") {
     sim::Node& node = machine(id);
     node.restart();
@@ -80,7 +81,8 @@ class TestCluster {
     }
   }
 
-  // Looks every few milliseconds of virtual time.
+  // Runs the simulation until `holds` is true, checking every few milliseconds of virtual time.
+  // Returns false if `limit` passes first.
   bool eventually(const std::function<bool()>& holds, base::Duration limit = 90s) {
     const base::Instant end = world.now() + limit;
     while (!holds() && world.now() < end) world.run_for(5ms);
@@ -93,7 +95,7 @@ class TestCluster {
                          exchange<Response>(&client_->loop(0), id, std::move(request), version));
   }
 
-  // All partitions get these replicas, and the first one leads.
+  // Creates a topic. All partitions get these replicas, and the first replica leads.
   void create(const std::string& name, const Ids& replicas, const Settings& configs = {},
               int partitions = 1) {
     wire::CreateTopicsRequest request;
@@ -118,7 +120,7 @@ class TestCluster {
     ASSERT_TRUE(eventually([&] { return leads(replicas.front(), name, partitions - 1); }));
   }
 
-  // Null when that node has no such replica.
+  // Returns node `id`'s replica of the partition, or null if it has none.
   [[nodiscard]] Partition* partition(int id, const std::string& topic, int index = 0) {
     if (members_.at(id).broker == nullptr) return nullptr;
     const ImagePtr image = broker(id).image();
@@ -131,7 +133,7 @@ class TestCluster {
     const Partition* found = partition(id, topic, index);
     return found != nullptr && found->is_leader();
   }
-  // Sorted, as the leader `id` has it; empty when it does not lead.
+  // Returns the sorted ISR as node `id` sees it, or an empty list if that node is not the leader.
   [[nodiscard]] Ids isr(int id, const std::string& topic) {
     Ids ids;
     if (!leads(id, topic)) return ids;
@@ -139,12 +141,12 @@ class TestCluster {
     std::ranges::sort(ids);
     return ids;
   }
-  // -1 while the node has no open log of it.
+  // Returns the offset below which node `id` has the log on disk, or -1 if the log is not open.
   [[nodiscard]] std::int64_t durable_end(int id, const std::string& topic) {
     const Partition* found = partition(id, topic);
     return found == nullptr || found->log() == nullptr ? -1 : found->log()->durable_end().value();
   }
-  // All batches of a replica, byte for byte.
+  // Returns the raw bytes of all batches of a replica.
   [[nodiscard]] std::string bytes(int id, const std::string& topic) {
     Partition& replica = *partition(id, topic);
     storage::Log& stored = *replica.log();

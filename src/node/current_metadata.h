@@ -1,4 +1,5 @@
-// Says when a node has the cluster's ACLs and users. Loop 0.
+// These functions detect when a node's metadata is recent enough to have the cluster's ACLs and
+// users. They run on loop 0.
 #pragma once
 
 #include <atomic>
@@ -10,13 +11,15 @@
 
 namespace moldau::broker {
 
-// Until the image holds all that the quorum's leader has told of. False when the token stops first.
+// Waits until the node has read the metadata log up to the end that the quorum's leader has
+// reported. Returns false if `token` is stopped first.
 rt::Task<bool> wait_for_metadata(BrokerServices* broker, rt::StopToken token);
 
-// Keeps Logins::is_current() right from the first call at which a listener has SASL.
+// Starts a task that keeps Logins::is_current() up to date. The task starts only once, at the first
+// call at which a listener uses SASL.
 void watch_logins(BrokerServices& broker, Logins& logins, rt::Scope& scope);
 
-// Sets `loaded` after wait_for_metadata().
+// Sets `loaded` to true once wait_for_metadata() has succeeded.
 rt::Task<> load_acls(BrokerServices* broker, std::atomic<bool>* loaded, rt::StopToken token);
 
 }  // namespace moldau::broker

@@ -1,6 +1,7 @@
-// How a start formats empty data directories, from the settings and a container's variables. A node
-// whose settings name no other founds a cluster. Any other joins one, or founds it with all the
-// other voters. One loop.
+// Decides how a starting node formats empty log directories, from its settings and a container's
+// environment variables. A node whose settings name no other node creates a new cluster. Any other
+// node joins a cluster, or creates one together with all the other voters. The code runs on one
+// loop.
 #pragma once
 
 #include <expected>
@@ -16,16 +17,20 @@
 
 namespace moldau::broker {
 
-// Nothing when the token stopped it while it waited for the other voters.
+// Returns how to format the node's directories, or nullopt if `token` was stopped while the node
+// waited for the other voters.
 [[nodiscard]] rt::Task<std::expected<std::optional<FormatRequest>, std::string>> first_request(
     rt::Loop* loop, const config::BrokerConfig* config, config::FirstFormat first,
     rt::StopToken token);
 
-// Whether the variables leave it to the voters to tell a new cluster from one that has lost disks.
+// Returns whether the environment variables leave it to the voters to find out if the cluster is
+// new or has lost disks (see empty_voters.h).
 [[nodiscard]] bool may_meet_voters(const config::BrokerConfig& config,
                                    const config::FirstFormat& first);
 
-// For such a voter that is formatted and has never run. The token ends the wait without an error.
+// Waits until the other voters of a new cluster are formatted too. It is for a voter that is
+// formatted but has never run, and for which may_meet_voters() holds. Stopping `token` ends the
+// wait without an error.
 [[nodiscard]] rt::Task<std::expected<void, std::string>> wait_for_founders(
     rt::Loop* loop, const config::BrokerConfig* config, config::FirstFormat first,
     std::string cluster_id, rt::StopToken token);

@@ -1,5 +1,5 @@
-// The one place that lets an HTTP request in: it takes the users of the Kafka listeners and the
-// same ACLs, and audits as they do. Loop 0.
+// All HTTP requests are authenticated and authorized here, with the same users, ACLs and audit
+// trail as on the Kafka listeners. It runs on loop 0.
 #pragma once
 
 #include <vector>
@@ -10,7 +10,8 @@
 
 namespace moldau::broker {
 
-// The caller's principal, if it may use that kind of route and has each of the rights.
+// Returns the caller's principal if it may use this kind of route and has all of `rights`.
+// Otherwise it returns the HTTP error to send.
 rt::Task<HttpAdmission> admit_http(BrokerServices* broker, HttpCaller caller, HttpRoute route,
                                    std::vector<HttpRight> rights);
 

@@ -1,5 +1,5 @@
-// Who sends an HTTP request, and what its route needs: the question of Admin::admit(). Values; any
-// loop.
+// These types describe who sends an HTTP request and which permissions its route needs. They are
+// the arguments and the result of Admin::admit(), and are values, usable on any loop.
 #pragma once
 
 #include <cstdint>
@@ -17,21 +17,24 @@ namespace moldau::broker {
 
 struct HttpCaller {
   rt::Endpoint peer;
-  std::string listener_host;  // the numeric address that the listener is bound to
+  std::string listener_host;  // The numeric address that the listener is bound to.
   bool tls = false;
-  std::string certificate_name;  // the principal's name by its certificate; empty without one
-  // Why its certificate gives no name. Then only another login lets it in.
+  // The principal name from the client's TLS certificate; empty if there is none.
+  std::string certificate_name;
+  // Why the client's certificate yields no principal name. If this is set, the client must
+  // authenticate in another way.
   std::string certificate_nameless;
-  std::string route;  // "GET /metrics", for the audit trail
-  // Headers; empty when they are missing.
+  std::string route;  // The route for the audit trail, such as "GET /metrics".
+  // The headers Authorization, Host and Origin. Each is empty if the request lacks it.
   base::Secret authorization;
   std::string host;
   std::string origin;
-  // It has logged in before; then `authorization` is not looked at.
+  // The caller's principal, if it has authenticated before. `authorization` is then ignored.
   std::optional<Principal> known = std::nullopt;
 };
 
-// By default what /metrics needs.
+// An ACL permission that a route needs. The default is what /metrics needs: Describe on the
+// cluster.
 struct HttpRight {
   metadata::AclOperation operation = metadata::AclOperation::kDescribe;
   metadata::AclResource type = metadata::AclResource::kCluster;
@@ -39,16 +42,16 @@ struct HttpRight {
 };
 
 enum class HttpRoute : std::uint8_t {
-  kMetrics,  // open to all, unless moldau.http.metrics.login is set
-  kData,     // all of /v1
+  kMetrics,  // This route is open to all, unless moldau.http.metrics.login is set.
+  kData,     // This stands for all routes under /v1.
 };
 
 struct HttpRefusal {
   int status = 403;
-  std::string text;       // a sentence without anything that the caller has sent
-  bool of_token = false;  // a bearer token was sent, and is refused
+  std::string text;       // The error message. It quotes nothing that the caller has sent.
+  bool of_token = false;  // True if the caller sent a bearer token, and it was rejected.
 
-  // For the header WWW-Authenticate of a 401.
+  // Returns the value of the WWW-Authenticate header for a 401 response.
   [[nodiscard]] std::string bearer_challenge() const {
     return of_token ? R"(Bearer realm="Moldau", error="invalid_token")"
                     : R"(Bearer realm="Moldau")";

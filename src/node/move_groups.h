@@ -1,6 +1,7 @@
-// A group's offsets are found by the number of partitions of __consumer_offsets. The controller
-// refuses to raise that number, but Kafka and earlier versions allowed it. At each start, offsets
-// that lie in the wrong partition are therefore moved to the right one. Loop 0.
+// A group's partition of __consumer_offsets depends on that topic's partition count. The controller
+// refuses to raise the count, but Kafka and earlier releases allowed it. So at each start,
+// committed offsets that are in the wrong partition are moved to the right one. This runs on loop
+// 0.
 #pragma once
 
 #include "rt/task.h"
@@ -9,11 +10,11 @@ namespace moldau::broker {
 
 class Broker;
 
-// Whether the topic has another number of partitions than the settings would create it with.
+// Returns whether the partition count of __consumer_offsets differs from the configured one.
 [[nodiscard]] bool offsets_topic_may_have_grown(const Broker& broker);
 
-// Moves offsets between the partitions that this broker leads, and notes in the broker what is
-// left.
+// Moves misplaced offsets between the partitions that this broker leads, and records in `broker`
+// what it could not move.
 rt::Task<> move_misplaced_groups(Broker* broker);
 
 }  // namespace moldau::broker

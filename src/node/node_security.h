@@ -1,7 +1,8 @@
-// NodeSecurity holds the keys and certificates of a node: those of its listeners, and those that it
-// shows to other nodes. It takes new ones when their files or their stored settings change, and
-// keeps the old ones when the new ones are unfit; an unfit key holds no new trust store up. A node
-// without TLS loads nothing. Loop 0, but for peers(). Source: SslFactory.java (4.4).
+// NodeSecurity holds a node's TLS keys and certificates: those of its listeners, and those that it
+// presents to other nodes. It reloads them when their files or their dynamic settings change, and
+// keeps the old ones if the new ones are invalid. An invalid key does not keep a new trust store
+// from being loaded. A node without TLS loads nothing. All methods but peers() run on loop 0.
+// Source: SslFactory.java (4.4).
 #pragma once
 
 #include <expected>
@@ -28,46 +29,52 @@ class NodeSecurity final : public ListenerSecurity {
   template <class T>
   using Result = std::expected<T, std::string>;
 
-  // The settings outlive it.
+  // `config` must outlive this object.
   NodeSecurity(rt::Loop& loop, const config::BrokerConfig& config)
       : loop_(&loop), config_(&config), loading_(loop) {}
 
-  // Before the node connects to another one.
+  // Loads the keys for connections to other nodes. Call it before the node opens one.
   [[nodiscard]] rt::Task<Result<void>> load();
   [[nodiscard]] const PeerSecurity& peers() const { return peers_; }
-  // Also before that. Null: that listener has no SASL.
+  // Sets the SASL logins for connections to other nodes; call it before the node opens one. A null
+  // login means that the listener does not use SASL.
   void set_logins(std::shared_ptr<const client::Login> to_controllers,
                   std::shared_ptr<const client::Login> to_brokers) {
     peers_.to_controllers.sasl = std::move(to_controllers);
     peers_.to_brokers.sasl = std::move(to_brokers);
   }
   [[nodiscard]] rt::Task<Result<void>> secure(ListenerInfo* listener) override;
-  // Null when HTTP has no TLS. Also before load().
+  // Returns the TLS state of the HTTP listener, or null if it has no TLS. It may be called before
+  // load().
   [[nodiscard]] rt::Task<Result<std::shared_ptr<ListenerTls>>> http();
-  // The same for syslog.
+  // Returns the TLS state of the syslog listener, under the same rules as http().
   [[nodiscard]] rt::Task<Result<std::shared_ptr<ListenerTls>>> syslog();
 
-  // What the cluster stores for this node has changed.
+  // Notes that this node's dynamic settings have changed. settle() or watch() applies them.
   void follow(const config::Layers& layers);
-  // Once, when the metadata has caught up and before clients are served: puts what follow() has
-  // told in force. An error when a listener cannot check clients as the cluster says.
+  // Applies the settings that follow() has received. Call it once, when the metadata has caught up
+  // and before clients are served. Returns an error if a listener cannot verify client certificates
+  // as the dynamic settings demand.
   [[nodiscard]] rt::Task<Result<void>> settle();
-  // Why the listeners could not take the stores that these layers name.
+  // Checks, without applying them, that the listeners could load the key stores and trust stores
+  // that `layers` name. The error says why not.
   [[nodiscard]] rt::Task<Result<void>> try_out(config::Layers layers);
-  // Puts what follow() tells in force, until the token stops. Files are for rt::keep_credentials().
+  // Applies the settings that follow() receives, until `token` is stopped. Changes of files are
+  // handled by rt::keep_credentials().
   [[nodiscard]] rt::Task<> watch(rt::StopToken token);
   [[nodiscard]] std::vector<TlsState> states() const;
 
  private:
-  // The keys of one listener in one role.
+  // The TLS keys of one listener, in the role of either server or client.
   struct Use {
     config::Listener listener;
     rt::TlsRole role = rt::TlsRole::kServer;
     std::shared_ptr<ListenerTls> tls;
-    rt::TlsSettings taken;  // with the content of its stores
+    rt::TlsSettings taken;  // The settings in force, with the content of their stores.
     rt::Credential<rt::TlsContextRef> held;
-    std::string lapsed = {};  // the stored key about clients' certificates that is not in force
-    bool replaced = false;    // `taken` is not what it began with
+    // The name of a dynamic setting for verifying clients that could not be applied; else empty.
+    std::string lapsed = {};
+    bool replaced = false;  // True if `taken` has changed since it was first loaded.
   };
 
   struct Source;
@@ -79,7 +86,8 @@ class NodeSecurity final : public ListenerSecurity {
   rt::Task<Result<rt::TlsContextRef>> towards(std::string listener,
                                               config::SecurityProtocol protocol);
   rt::Task<Result<rt::TlsContextRef>> successor(const Use* of, rt::TlsSettings settings);
-  // True when something was new. With `keeps_key` all is taken but the key and its certificates.
+  // Reloads the TLS settings of `of`, and returns true if anything changed. With `keeps_key`, the
+  // private key and its certificates stay as they are.
   rt::Task<Result<bool>> take_new(Use* of, bool keeps_key);
   rt::Task<rt::Leased<rt::TlsContextRef>> reload(Use* of);
   [[nodiscard]] rt::Lease<rt::TlsContextRef> lease_of(const Use& of) const;
@@ -88,10 +96,11 @@ class NodeSecurity final : public ListenerSecurity {
 
   rt::Loop* loop_;
   const config::BrokerConfig* config_;
-  std::optional<config::Layers> stored_;  // only while the cluster stores something for this node
+  // The dynamic settings; nullopt while the cluster stores none for this node.
+  std::optional<config::Layers> stored_;
   PeerSecurity peers_;
   std::list<Use> uses_;
-  rt::Mutex loading_;  // held while uses_ is walked across a wait, or changed
+  rt::Mutex loading_;  // It is held while uses_ is changed, or iterated across a co_await.
   rt::Signal waiting_{*loop_};
   bool changed_ = false;
   bool settled_ = false;

@@ -1,7 +1,8 @@
-// Revokes the delegation tokens that were created by or for a PLAIN user, once the node or the edge
-// to which they are bound no longer has that user. Nobody else can tell, since the user may stand
-// only in that file. A token that is not bound yet, such as one of an older release, is bound to
-// the first that has its user. On the shard's loop.
+// Revokes the delegation tokens that were created by or for a SASL/PLAIN user, once that user is
+// removed. Each such token is bound to the node or the edge (a proxy near distant clients) that
+// defines the user. No other node can notice the removal, since the user may be only in that one
+// configuration file. A token that is not bound yet, such as one of an older release, is bound to
+// the first node or edge that has its user. The tasks run on the shard's loop.
 #pragma once
 
 #include <string>
@@ -12,7 +13,8 @@
 
 namespace moldau::broker {
 
-// Both run until `stop`. The first needs loop 0.
+// These tasks bind and revoke the tokens of this node's users, and of the users that an edge has
+// listed in `told`. Both run until `stop` is stopped. follow_node_tokens() needs loop 0.
 rt::Task<> follow_node_tokens(ApiContext* shard, rt::StopToken stop);
 rt::Task<> follow_edge_tokens(ApiContext* shard, std::string principal, base::SharedBytes told,
                               rt::StopToken stop);

@@ -1,5 +1,5 @@
-// What only the quorum's leader can tell: which voters keep up, and so whether the cluster could
-// lose a rack. Loop 0.
+// Reads what only the quorum's leader knows: which voters keep up with the metadata log, and so
+// whether the cluster could survive the loss of a rack. It runs on loop 0.
 #pragma once
 
 #include <map>
@@ -10,10 +10,11 @@
 
 namespace moldau::broker {
 
-// Whether each voter keeps up. It is empty unless this node leads the quorum.
+// Returns for each voter whether it keeps up. The map is empty unless this node leads the quorum.
 [[nodiscard]] rt::Task<std::map<base::BrokerId, bool>> read_voters(Broker* broker);
 
-// Nothing where there is no verdict. It lets other tasks run in between.
+// Returns whether the cluster could survive the loss of any one rack or region, as `kind` says, or
+// nullopt if that cannot be judged. It yields to other tasks while it works.
 [[nodiscard]] rt::Task<std::optional<bool>> can_lose_a_site(Broker* broker,
                                                             metadata::SiteKind kind);
 

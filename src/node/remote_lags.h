@@ -1,5 +1,5 @@
-// Asks another broker how far groups are behind in partitions that it leads. The connection lasts
-// for one scrape of the metrics. Loop 0.
+// Asks another broker how far consumer groups lag in the partitions that it leads. The connection
+// lasts for one scrape of the metrics. It runs on loop 0.
 #pragma once
 
 #include <cstddef>
@@ -14,23 +14,30 @@ namespace moldau::broker {
 
 class Broker;
 
-// The time of a record costs the fetch of its batch. Further times follow in later scrapes.
+// One scrape fetches at most this many batches from a broker to learn record timestamps. The
+// remaining timestamps are fetched in later scrapes.
 inline constexpr std::size_t kRemoteLagFetchesMax = 64;
 
-// How a group stands in a partition; its record's time may be known from the last scrape.
+// A group's position in one partition. `time` is the timestamp of its oldest unread record, and may
+// be known from the previous scrape.
 struct LogStanding {
-  std::size_t number = 0;  // of the listed offset
+  std::size_t number = 0;  // The index of this entry in the list of committed offsets.
   base::TopicIdPartition id;
   base::Offset committed;
-  base::Offset from;  // before it, from `committed` on, are only markers and aborted records
-  std::optional<base::Offset> oldest;  // first record there that was not read; none: at the end
+  // The search for the oldest unread record starts here. From `committed` up to this offset there
+  // are only transaction markers and aborted records.
+  base::Offset from;
+  // The offset of the oldest unread record; nullopt if the group has reached the end.
+  std::optional<base::Offset> oldest;
   std::optional<base::Timestamp> time;
-  bool settled = false;                // no abort can take the oldest record away any more
-  base::Offset start{0};               // of the log
-  base::Offset end = base::kNoOffset;  // -1: the partition does not serve
+  // True if no transaction abort can remove the oldest unread record any more.
+  bool settled = false;
+  base::Offset start{0};               // The log start offset.
+  base::Offset end = base::kNoOffset;  // The end offset; -1 if the partition is unavailable.
 };
 
-// Fills in what the leader reports in time.
+// Returns `standings`, updated with the offsets and timestamps that `leader` reports before the
+// timeout.
 rt::Task<std::vector<LogStanding>> look_at_leader(Broker* broker, base::BrokerId leader,
                                                   std::vector<LogStanding> standings);
 

@@ -1,5 +1,6 @@
-// A broker binds the listeners of its file before it knows what the cluster stores for it. Clients
-// that wait at one that was removed since must not be served. Pure; any loop.
+// A broker binds the listeners of its configuration file before it knows its dynamic settings.
+// Clients that wait at a listener which those settings have removed must not be served. The
+// function is pure, and runs on any loop.
 #pragma once
 
 #include <vector>
@@ -8,8 +9,9 @@
 
 namespace moldau::broker {
 
-// The listeners for clients that the stored settings have neither removed nor changed. If
-// those cannot be used, the listener between brokers stays, so that somebody can mend them.
+// Returns the client listeners of `before` that the dynamic settings have neither removed nor
+// changed. If those settings are invalid, the inter-broker listener is kept, so that an operator
+// can correct them.
 [[nodiscard]] std::vector<config::Listener> unchanged_listeners(const config::NetworkConfig& before,
                                                                 const config::Layers& layers);
 

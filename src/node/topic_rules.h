@@ -1,4 +1,4 @@
-// The features' rules for changes of topics. features.cc lists them.
+// The rules by which features restrict changes of topics. features.cc lists them.
 #pragma once
 
 #include <vector>
@@ -8,7 +8,8 @@
 
 namespace moldau::broker {
 
-// The same on every node, whatever its roles and settings: any controller may become active.
+// Returns the same rules on every node, whatever its roles and settings, because any controller may
+// become active.
 [[nodiscard]] std::vector<metadata::TopicRule> built_in_topic_rules();
 [[nodiscard]] const controller::LinkPolicy& built_in_link_policy();
 

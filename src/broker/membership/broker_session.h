@@ -34,58 +34,61 @@ class BrokerSession {
   struct Options {
     base::BrokerId id;
     std::string cluster_id;
-    // Counts only under a controller that sends no timeout.
+    // This timeout applies only if the controller sends none of its own.
     base::Duration session_timeout = std::chrono::seconds(9);
     base::Duration heartbeat_interval = std::chrono::seconds(2);
   };
   enum class Call : std::uint8_t { kRegistration, kHeartbeat };
-  // Why the process must end.
+  // The reasons for which the broker's process must exit.
   enum class End : std::uint8_t {
     kWrongCluster,
-    kReplaced,      // the metadata has another registration of this id
-    kUnregistered,  // the metadata has none
-    kRejected,      // the controller rejects the epoch, and the metadata does not say why
+    kReplaced,      // The metadata has another registration with this broker id.
+    kUnregistered,  // The metadata has no registration with this broker id.
+    kRejected,      // The controller rejects the broker epoch, and the metadata does not show why.
   };
 
   BrokerSession(Options options, base::Instant now);
 
-  // --- What happens in the broker
-  // The metadata is about to have this registration of the broker's id, or none. False when the
-  // broker must not act on that metadata: its roles are meant for another process.
+  // --- Events in the broker
+  //
+  // Call this before new metadata is applied. `registered` is the epoch that it has for this broker
+  // id, or nullopt. Returns false if the broker must not act on that metadata, because its roles
+  // are meant for another process.
   [[nodiscard]] bool admit(std::optional<base::BrokerEpoch> registered);
-  // The offset of the last metadata record that the broker has applied.
+  // Records the offset of the last metadata record that the broker has applied.
   void applied(base::Offset offset);
-  // The broker can serve: from now on it asks to be unfenced.
+  // Notes that the broker can serve clients, so that its heartbeats ask to be unfenced.
   void set_ready();
-  // The registration has changed. The broker keeps its epoch.
+  // Notes that the registration has changed and must be sent again. The broker keeps its epoch.
   void amend();
-  // The next request is due at once.
+  // Makes the next request due at once.
   void hurry() { hurry_ = true; }
   void begin_shutdown();
   void end_shutdown() { state_ = LifecycleState::kShuttingDown; }
 
-  // --- Requests. One of the three results follows each send().
+  // --- Requests. Each send() is followed by one call of received() or failed().
   [[nodiscard]] base::Instant send_at() const;
   [[nodiscard]] Call send(base::Instant now);
-  // Without the directories.
+  // Builds the next heartbeat request, except for its log directories.
   [[nodiscard]] wire::BrokerHeartbeatRequest heartbeat() const;
   void received(const wire::BrokerRegistrationResponse& response, base::Instant now);
-  // `follows_metadata`: the broker hears from the leader of the metadata log.
+  // Handles a heartbeat response. `follows_metadata` says that the broker is in contact with the
+  // leader of the metadata log.
   void received(const wire::BrokerHeartbeatResponse& response, bool follows_metadata,
                 base::Instant now);
   void failed(const std::string& error, base::Instant now);
 
   [[nodiscard]] LifecycleState state() const { return state_; }
-  // Of the last registration, -1 before the first.
+  // Returns the broker epoch of the last registration, or -1 before the first.
   [[nodiscard]] base::BrokerEpoch epoch() const { return epoch_; }
-  // As the last heartbeat response said.
+  // Returns whether the last heartbeat response said that the broker is fenced.
   [[nodiscard]] bool fenced() const { return fenced_; }
   [[nodiscard]] base::Duration timeout() const { return timeout_; }
   [[nodiscard]] base::Instant lease_end() const { return lease_end_; }
   [[nodiscard]] std::optional<End> ended() const { return ended_; }
-  // Why the session has ended, or why the last request failed; else empty.
+  // Returns why the session has ended or why the last request failed; otherwise it is empty.
   [[nodiscard]] const std::string& problem() const { return problem_; }
-  // The last response without an error, or the start.
+  // Returns the time of the last response without an error, or of construction if there was none.
   [[nodiscard]] base::Instant last_success() const { return last_success_; }
 
  private:
@@ -97,7 +100,8 @@ class BrokerSession {
   void retry(std::string problem, base::Instant now);
   void end(End why);
   [[nodiscard]] base::Duration interval() const;
-  // A broker past its start may have acted under its registration, so it never takes another.
+  // Returns whether the broker is tied to its registration. A broker past its startup may have
+  // acted under that registration, so it never takes another.
   [[nodiscard]] bool is_bound() const;
 
   Options options_;
@@ -109,7 +113,7 @@ class BrokerSession {
   bool registered_ = false;
   bool fenced_ = true;
   bool ready_ = false;
-  bool amended_ = false;  // and the controller does not know yet
+  bool amended_ = false;  // The controller has not seen the changed registration yet.
   bool hurry_ = false;
   Call last_call_ = Call::kRegistration;
   base::Instant sent_at_;
@@ -117,7 +121,7 @@ class BrokerSession {
   base::Instant last_success_;
   std::optional<base::Instant> rejected_since_;
   base::Duration timeout_;
-  std::optional<base::Instant> session_end_;  // nothing before the first lease
+  std::optional<base::Instant> session_end_;  // It is nullopt before the first lease.
   base::Instant lease_end_;
   std::string problem_;
 };

@@ -1,6 +1,7 @@
-// ClockKeeper reports this node's wall clock to the active controller, and gives all loops the time
-// of the verdict: see rt::Loop::time_bounds(). From its construction until the first
-// verdict the node expires nothing. Brokers and controllers have one. Lives on loop 0.
+// ClockKeeper reports this node's wall clock to the active controller. The controller responds with
+// a verdict, the time on which most nodes agree, and ClockKeeper passes that to all loops (see
+// rt::Loop::time_bounds()). From its construction until the first verdict, the node expires
+// nothing. Every broker and controller has one. It lives on loop 0.
 #pragma once
 
 #include <optional>
@@ -24,28 +25,32 @@ class ClockKeeper {
   struct Parts {
     const RaftDriver* raft = nullptr;
     ControllerChannel* channel = nullptr;
-    ControllerDriver* controller = nullptr;  // null without that role
+    ControllerDriver* controller = nullptr;  // It is null if this node is not a controller.
   };
 
   ClockKeeper(rt::Loops loops, base::BrokerId self);
 
-  // Until the token stops. The parts outlive it.
+  // Reports the clock periodically until `token` is stopped. The objects in `parts` must outlive
+  // the task.
   rt::Task<> run(Parts parts, rt::StopToken token);
-  // There may be a new active controller, which has not heard of this node yet.
+  // Reports the clock again at once, because there may be a new active controller that has not
+  // heard from this node yet.
   void controller_changed();
-  // Until a verdict has told what to stamp by. An older controller may never, so the wait ends
-  // after kClockVerdictPatience.
+  // Waits until the controller has said which time to use for timestamps. An older controller may
+  // never do so, so the wait ends after kClockVerdictPatience.
   rt::Task<> wait_for_stamp_time(rt::StopToken token);
 
   [[nodiscard]] std::string trouble() const { return standing_.trouble(loop().read_clocks()); }
-  // See wire::ClockVerdict.
+  // Returns the controllers whose clocks are wrong, according to the active controller's last
+  // response (see wire::ClockVerdict).
   [[nodiscard]] const std::vector<base::BrokerId>& wrong_controllers() const {
     return wrong_controllers_;
   }
 
  private:
   [[nodiscard]] rt::Loop& loop() const { return *loops_.front(); }
-  // False when no verdict has settled the time.
+  // Sends one clock report. Returns false if the time is still undecided, so that an early retry
+  // may help.
   rt::Task<bool> ask(Parts parts, rt::StopToken token);
   void publish();
 
@@ -53,8 +58,8 @@ class ClockKeeper {
   base::BrokerId self_;
   ClockStanding standing_;
   std::vector<base::BrokerId> wrong_controllers_;
-  // That of a controller that does not judge clocks. It is asked only once, because it may log a
-  // refusal each time.
+  // The leader epoch of an active controller that does not support clock reports. Such a controller
+  // is asked only once, because it may log an error each time.
   std::optional<base::LeaderEpoch> unjudged_epoch_;
   base::Instant hurries_until_;
   bool logged_trouble_ = false;

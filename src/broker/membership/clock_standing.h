@@ -1,8 +1,9 @@
-// ClockStanding is what a node makes of the active controller's verdicts about the time
-// (controller/clock_judge.h). Pure.
+// ClockStanding derives the time that a node uses from the active controller's verdicts, which say
+// on what time most nodes' clocks agree (controller/clock_judge.h). It does no I/O.
 //
-// A time that was agreed holds until another is, or until all clocks that run have passed it, as
-// after a sleep. So one clock that leaps moves no stamp, even when no majority is left.
+// An agreed time stays in force until another is agreed, or until the clocks of all running nodes
+// have run ahead of it, as after a suspend. So one clock that jumps changes no timestamp, even when
+// no majority is left.
 #pragma once
 
 #include <chrono>
@@ -17,27 +18,30 @@
 
 namespace moldau::broker {
 
-// So long a node may be without an agreed time before that counts as trouble.
+// A node reports a problem once it has been without an agreed time for this long.
 inline constexpr base::Duration kClockVerdictPatience = std::chrono::seconds(5);
 
 class ClockStanding {
  public:
   [[nodiscard]] rt::ClusterTime time() const { return time_; }
-  // False until a verdict has told what to stamp by.
+  // Returns false until the controller has said which time to use for timestamps.
   [[nodiscard]] bool can_stamp() const {
     return time_.low != rt::CarriedTime::none() || time_.high != rt::CarriedTime::own();
   }
   [[nodiscard]] wire::ClockReport report(base::BrokerId self, rt::Clocks clocks) const;
-  // The response to a report of the time `sent`. Nothing: the controller does not judge clocks.
+  // Handles the response to a clock report that was sent at `sent`. `verdict` is nullopt if the
+  // controller does not support clock reports.
   void received(const std::optional<wire::ClockVerdict>& verdict, base::Instant sent,
                 base::Instant now);
-  // Why the bounds differ; empty when they do not, before the first verdict, and during the
-  // patience.
+  // Returns why the node is unsure of the time: its clock is off, or no majority agrees. The text
+  // is empty if the time is certain, before the first verdict, and for the first
+  // kClockVerdictPatience without a majority.
   [[nodiscard]] std::string trouble(rt::Clocks clocks) const;
 
  private:
   rt::ClusterTime time_ = rt::ClusterTime::unknown();
-  std::optional<base::Instant> unknown_since_;  // the first of the verdicts without a majority
+  // When the first of the current run of verdicts without a majority arrived.
+  std::optional<base::Instant> unknown_since_;
   std::int64_t ticket_ = -1;
 };
 

@@ -1,6 +1,6 @@
-// DiskProbe notices a disk that hangs without an error. Once a second it writes and syncs one
-// sector of the file moldau.probe in each data directory. Errors are left to storage, which meets
-// them in its own files. Lives on loop 0.
+// DiskProbe notices a disk that hangs without returning an error. Once a second it writes and syncs
+// one sector of the file moldau.probe in each log directory. It ignores I/O errors, which the
+// storage layer meets in its own files. It lives on loop 0.
 #pragma once
 
 #include <list>
@@ -15,7 +15,7 @@
 namespace moldau::broker {
 
 inline constexpr base::Duration kDiskProbeTick = std::chrono::milliseconds(250);
-// From here on the node reports the disk to its operator.
+// The node reports a disk to its operator once a write has hung for this long.
 inline constexpr base::Duration kDiskStallNotice = std::chrono::seconds(3);
 
 class DiskProbe {
@@ -23,12 +23,14 @@ class DiskProbe {
   explicit DiskProbe(rt::Loop& loop) : scope_(loop) {}
 
   void add(const storage::DataDirectory& directory);
-  // Every kDiskProbeTick. Stalls count in ticks, so a paused process does not blame its disk.
+  // Call this every kDiskProbeTick. Stalls are measured in ticks, so a process that was paused does
+  // not blame its disk.
   void tick();
   // Waits for the writes in flight.
   rt::Task<> stop();
 
-  // The longer of the write in flight and the one before: a disk is well after a fast write.
+  // Returns the duration of the probe write in flight or of the previous one, whichever is longer.
+  // So a disk counts as healthy again only after a fast write.
   [[nodiscard]] base::Duration stall_of(const storage::DataDirectory& directory) const;
   [[nodiscard]] base::Duration longest_stall() const;
   [[nodiscard]] std::vector<std::string> stalled_paths() const;
@@ -39,7 +41,7 @@ class DiskProbe {
     rt::FileRef file;
     bool writing = false;
     bool logged = false;
-    base::Duration since_write{};  // since the last one began
+    base::Duration since_write{};  // The time since the last write began.
     base::Duration last_took{};
 
     [[nodiscard]] base::Duration stall() const;
@@ -48,7 +50,7 @@ class DiskProbe {
   rt::Task<> write(Probed* probed);
 
   std::list<Probed> probed_;
-  rt::Scope scope_;  // last: its frames use the members above
+  rt::Scope scope_;  // This member is last, because its tasks use the members above.
 };
 
 }  // namespace moldau::broker

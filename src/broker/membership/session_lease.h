@@ -1,7 +1,7 @@
-// SessionLease says until when this broker's session lasts without another heartbeat. It bounds how
-// old the broker's metadata can be. It does not prove that the broker leads a partition, because a
-// controller may move a leadership at any time: apis/leader_check.h proves that. Set on loop 0;
-// read from any loop.
+// SessionLease holds the time until which this broker's session lasts without another heartbeat. It
+// bounds how stale the broker's metadata can be. It does not prove that the broker leads a
+// partition, because a controller may move leadership at any time; apis/leader_check.h proves that.
+// It is set on loop 0, and read from any loop.
 #pragma once
 
 #include <atomic>

@@ -20,7 +20,7 @@ inline BrokerIds broker_ids(const std::vector<int>& numbers) {
   return {numbers.begin(), numbers.end()};
 }
 
-// Broker i + 1 is in racks[i].
+// Returns a placement without partitions, in which broker i + 1 is in racks[i].
 inline Placement with_brokers(const std::vector<std::string>& racks) {
   Placement placement;
   for (const std::string& rack : racks) {
@@ -35,7 +35,7 @@ inline std::size_t slot(const base::TopicPartition& id) {
   return static_cast<std::size_t>(id.partition.value());
 }
 
-// A partition's index is its place in the whole placement.
+// Adds a partition. Its index is its position among all partitions of the placement.
 inline void place(Placement* placement, const std::string& topic, const std::vector<int>& replicas,
                   std::int64_t bytes = 0) {
   const base::PartitionIndex index(static_cast<int>(placement->partitions.size()));
@@ -88,7 +88,7 @@ inline Placement after(Placement placement, const MovePlan& plan) {
   return placement;
 }
 
-// Three replicas of each partition, striped over the first `used` brokers.
+// Returns a placement with three replicas of each partition, striped over the first `used` brokers.
 inline Placement striped(const std::vector<std::string>& racks, int used, int partitions,
                          int in_topic) {
   Placement placement = with_brokers(racks);

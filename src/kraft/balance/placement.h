@@ -1,5 +1,5 @@
-// What the planner knows of a cluster: its brokers, their disks, and where the replicas are.
-// These are plain values, so a plan can be made on any thread.
+// The input of the reassignment planner: a cluster's brokers, their disks, and where the replicas
+// are. These are plain values, so a plan can be made on any thread.
 #pragma once
 
 #include <cstdint>
@@ -18,61 +18,65 @@ using BrokerIds = std::vector<base::BrokerId>;
 
 // A log directory that is online.
 struct Disk {
-  std::int64_t total_bytes = 0;  // 0: unknown, and so without a limit
-  std::int64_t free_bytes = 0;   // includes the files that await deletion
+  std::int64_t total_bytes = 0;  // It is 0 if the size is unknown; the disk then has no limit.
+  std::int64_t free_bytes = 0;   // Files that await deletion count as free.
   bool cordoned = false;
 
-  // Negative while the disk is less full than that.
+  // Returns the bytes by which the disk's usage exceeds `percent`; negative if it is below.
   [[nodiscard]] std::int64_t bytes_above(int percent) const;
 };
 
 struct PlacementBroker {
   base::BrokerId id;
   std::string rack;
-  bool available = true;  // false: it takes no replicas, since no directory is open for them
-  bool excluded = false;  // a rebalance neither gives it replicas nor takes any
-  // Set while it is fenced, shutting down or not registered.
+  bool available = true;  // False if the broker has no log directory that accepts new replicas.
+  // True if a rebalance must neither add replicas to this broker nor remove any.
+  bool excluded = false;
+  // How long the broker has been fenced, shutting down or unregistered; nullopt while it is active.
   std::optional<base::Duration> down_for{};
   base::Duration active_for = base::Duration::max();
   std::vector<Disk> disks{};
-  bool disks_current = true;  // false: it has sent no report since its last move ended
+  // False if the broker has not reported its disks since its last reassignment ended.
+  bool disks_current = true;
 };
 
 struct PlacedPartition {
   base::TopicPartition id;
-  BrokerIds replicas;  // as in the metadata: with `adding` and `removing`
+  BrokerIds replicas;  // As in the metadata, this includes `adding` and `removing`.
   BrokerIds isr;
   base::BrokerId leader = base::kNoBroker;
-  std::int64_t bytes = 0;  // the local bytes of its largest replica
-  bool can_commit = true;  // the ISR meets the topic's minimum
+  std::int64_t bytes = 0;  // The local size of the partition's largest replica.
+  bool can_commit = true;  // True if the ISR meets the topic's minimum.
   BrokerIds adding{};
   BrokerIds removing{};
-  std::int64_t bytes_copied = 0;  // what each of `adding` has at least, by its broker's report
-  BrokerIds dead{};               // replicas whose directory has been offline for too long
-  // For each of `replicas`, an index into its broker's disks, or -1. Empty: the first disk.
+  // Each replica in `adding` has copied at least this many bytes, as its broker reports.
+  std::int64_t bytes_copied = 0;
+  BrokerIds dead{};  // The replicas whose log directory has been offline for too long.
+  // For each of `replicas`, an index into its broker's disks, or -1 for none. If the list is empty,
+  // each replica is on its broker's first disk.
   std::vector<int> disks{};
 
   [[nodiscard]] bool moving() const { return !adding.empty() || !removing.empty(); }
-  // The replicas after its running move.
+  // Returns the replicas that the partition has once its running reassignment completes.
   [[nodiscard]] BrokerIds target() const;
 };
 
 struct TopicRules {
-  std::set<base::BrokerId> barred{};  // by moldau.residency
+  std::set<base::BrokerId> barred{};  // The brokers that moldau.residency forbids for the topic.
   int min_racks = 1;
   int min_regions = 1;
   std::vector<std::string> leader_racks{};
   bool tiered = false;
-  bool excluded = false;  // a rebalance counts its replicas and leaves them alone
+  bool excluded = false;  // True if a rebalance counts the topic's replicas but never moves them.
 };
 
 struct Placement {
-  std::vector<PlacementBroker> brokers;  // includes every broker that a partition names
+  std::vector<PlacementBroker> brokers;  // This includes every broker that a partition names.
   std::vector<PlacedPartition> partitions;
   std::map<base::TopicName, TopicRules> topics{};  // A topic without an entry has the defaults.
 };
 
-// "1,2,3".
+// Formats broker ids as "1,2,3".
 [[nodiscard]] std::string broker_list(const BrokerIds& ids);
 
 }  // namespace moldau::balance

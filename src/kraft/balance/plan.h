@@ -1,6 +1,6 @@
-// Plans which replicas go to which brokers, for the controller and for the commands alike.
-// Running moves count as done. Pure, and the same input gives the same plan. README.md has the
-// cost that each step lowers, and the invariants.
+// Plans partition reassignments ("moves"), for the controller and for the commands alike. Moves
+// that are running count as completed. The functions are pure, and the same input gives the same
+// plan. README.md describes the cost that each step of a plan lowers, and the invariants.
 #pragma once
 
 #include <cstddef>
@@ -15,66 +15,77 @@
 
 namespace moldau::balance {
 
-// Replicas that a broker receives at once. Evenness may use half of these places, and tiered
-// partitions half of each kind.
+// A broker receives at most this many replicas at once. Moves that only even out replica counts may
+// use half of the limit, and tiered partitions may use half of either number.
 inline constexpr int kIncomingMax = 20;
-// Replica lists that one round only reorders.
+// One round of balancing changes the order of at most this many replica lists without moving data.
 inline constexpr int kReordersMax = 1000;
-// Relief and evenness stay so many points below the limit, so that the next write undoes neither.
+// Moves that relieve a full disk or even out counts keep their target this many percentage points
+// below the disk limit, so that the next write does not undo them.
 inline constexpr int kDiskMarginPercent = 5;
 
-// The five goals in their order, and then what only an operator asks for.
+// Why a replica moves. The first five are the goals of a rebalance, by priority: replace dead
+// replicas, spread over racks, relieve full disks, even out replicas, and even out leaders. Only an
+// operator asks for the last two: draining a broker, and changing a replication factor.
 enum class Reason : std::uint8_t { kDead, kRack, kDisk, kReplicas, kLeaders, kDrain, kFactor };
-// "dead", "rack", "disk", "replicas", "leaders", "drain" or "factor": a metric's label (frozen).
+// Returns "dead", "rack", "disk", "replicas", "leaders", "drain" or "factor". The texts are metric
+// labels, and are frozen.
 [[nodiscard]] std::string_view to_string(Reason reason);
 
 struct PartitionMove {
   base::TopicPartition id;
   BrokerIds from;
   BrokerIds to;
-  std::int64_t bytes = 0;             // of one replica
-  Reason reason = Reason::kReplicas;  // of its first step
+  std::int64_t bytes = 0;             // The size of one replica.
+  Reason reason = Reason::kReplicas;  // The reason for the move's first step.
 
-  // The brokers that must copy the partition. None when only the order changes.
+  // Returns the brokers that must copy the partition; none if only the replica order changes.
   [[nodiscard]] BrokerIds added() const;
   [[nodiscard]] std::int64_t bytes_to_copy() const { return bytes * std::ssize(added()); }
 };
 
-using MovePlan = std::vector<PartitionMove>;  // sorted by partition
+using MovePlan = std::vector<PartitionMove>;  // The moves are sorted by partition.
 
-// A running move whose target is dead (kDead) or full (kDisk), and which can be undone cleanly.
+// A running reassignment to cancel, because its target broker is dead (kDead) or full (kDisk). It
+// is listed only if it can be undone cleanly.
 struct Cancel {
   base::TopicPartition id;
   base::BrokerId target;
   Reason reason = Reason::kDead;
 };
 
-// Why a goal stays unmet. Partitions with the same cause share one obstacle.
+// Says why a goal of the rebalance cannot be met. Partitions with the same cause share one
+// obstacle.
 struct Obstacle {
   Reason goal = Reason::kDead;
-  bool passes = false;  // it ends without an operator
+  bool passes = false;  // True if the obstacle goes away without an operator.
   std::string what;
   std::string fix;
 
-  // Whether it is a case for the finding balance-blocked.
+  // Returns whether the obstacle is reported to the operator as balance-blocked.
   [[nodiscard]] bool blocks() const { return !passes && goal <= Reason::kDisk; }
 };
 
 struct Settings {
-  // Nobody reads the plan first, so it copies only from partitions that can commit, waits out
-  // restarts and outages, moves followers first, tolerates 10 % in totals, and cancels moves.
+  // True if no operator reviews the plan before it runs. The plan then copies only from partitions
+  // whose ISR can commit, waits out restarts and outages, moves followers first, tolerates an
+  // imbalance of 10 % in totals, and cancels moves.
   bool automatic = false;
-  bool one_round = false;  // only what may begin at once, by kIncomingMax and kReordersMax
-  bool regions = false;    // spreads every topic over regions, also one that needs only one
+  // True to plan only the moves that may start at once, within kIncomingMax and kReordersMax.
+  bool one_round = false;
+  // True to spread every topic over regions, even one that needs only one region.
+  bool regions = false;
   int disk_percent = 80;
   base::Duration dead_after = base::Duration::max();
-  base::Duration target_after{};  // how long a broker is active before it gets replicas
+  // How long a broker must have been active before it gets replicas.
+  base::Duration target_after{};
 };
 
 struct Plan {
-  MovePlan moves;  // none of a partition that is moving
+  MovePlan moves;  // No move is for a partition that is being reassigned.
   std::vector<Cancel> cancels{};
-  std::vector<Obstacle> obstacles{};  // ordered by goal; at most one for each goal and cause
+  // The obstacles are ordered by goal, with at most one for each goal and cause.
+  std::vector<Obstacle> obstacles{};
 };
 
 [[nodiscard]] Plan plan_rebalance(const Placement& placement, const Settings& settings = {});
@@ -82,19 +93,19 @@ struct Plan {
 // The plans below keep the racks and regions that a topic needs, or fail. They prefer disks with
 // room, and may give a running move a new target.
 
-// Moves every replica off these brokers, and no other replica.
+// Plans to move every replica off the brokers in `leaving`, and no other replica.
 [[nodiscard]] std::expected<MovePlan, std::string> plan_drain(
     const Placement& placement, const std::set<base::BrokerId>& leaving,
     const Settings& settings = {});
 
-// Adds or removes replicas of these topics. The current leader always stays, and replicas that are
-// out of sync go first.
+// Plans to add or remove replicas until these topics have the replication factor `factor`. The
+// current leader always stays, and out-of-sync replicas are removed first.
 [[nodiscard]] std::expected<MovePlan, std::string> plan_replication_factor(
     const Placement& placement, const std::set<base::TopicName>& topics, std::size_t factor,
     const Settings& settings = {});
 
-// Adds replicas to every partition that has fewer than `factor`, or fewer than the brokers of its
-// regions where those are not so many. It removes none.
+// Plans to add replicas until every partition has `factor` of them, or one on each broker of its
+// allowed regions if those are fewer. It removes no replica.
 [[nodiscard]] std::expected<MovePlan, std::string> plan_at_least(const Placement& placement,
                                                                  std::size_t factor,
                                                                  const Settings& settings = {});

@@ -1,7 +1,8 @@
-// Operators often set the defaults of topics only in the brokers' files, while a controller that is
-// a node of its own decides. So a broker lists them in its registration, as features that are never
-// finalized: "moldau." and the key, with the value as the highest level. A controller uses them for
-// the keys that its own file does not set. Pure; any loop.
+// Operators often set topic defaults only in the brokers' configuration files, although a dedicated
+// controller creates the topics. So a broker lists those defaults in its registration, as features
+// that are never finalized: the name is "moldau." plus the key, and the maximum level is the value.
+// A controller uses them for the keys that its own file does not set. The functions are pure, and
+// run on any loop.
 #pragma once
 
 #include <cstdint>
@@ -18,19 +19,21 @@ namespace moldau::controller {
 void announce_topic_defaults(const config::BrokerConfig& config,
                              wire::BrokerRegistrationRequest& request);
 
-// Where the registered brokers differ, the largest value counts.
+// These return the default partition count and replication factor of a new topic. If the registered
+// brokers announce different values, the largest is used.
 [[nodiscard]] std::int32_t default_partitions(const Settings& settings,
                                               const metadata::Image& image);
 [[nodiscard]] std::int32_t default_replicas(const Settings& settings, const metadata::Image& image);
 
-// With eligible leader replicas the cluster stores one min.insync.replicas. The first broker of a
-// new cluster replaces the 1 that a controller without the key has stored.
+// Adds a record that takes min.insync.replicas from the first broker of a new cluster. With
+// eligible leader replicas the cluster stores one such value, and a controller whose file lacks the
+// key has stored 1, which this replaces.
 void adopt_min_isr(const Settings& settings, const metadata::Image& image,
                    const wire::BrokerRegistrationRequest& request,
                    std::vector<metadata::Record>& records);
 
-// Stores the settings for racks when the first broker of a new cluster registers. Each comes from
-// this controller's file, or else from that broker's.
+// Stores the cluster's rack settings when the first broker of a new cluster registers. Each value
+// comes from this controller's configuration file, or else from that broker's.
 void adopt_rack_settings(const Settings& settings, const metadata::Image& image,
                          const wire::BrokerRegistrationRequest& request,
                          std::vector<metadata::Record>& records);

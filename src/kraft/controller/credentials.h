@@ -1,5 +1,5 @@
-// What the controller's decisions about SCRAM credentials and delegation tokens take and keep.
-// Pure; one owner.
+// The limits, inputs and state of the controller's operations on SCRAM credentials and delegation
+// tokens. They are plain values with one owner.
 #pragma once
 
 #include <cstddef>
@@ -18,25 +18,26 @@
 namespace moldau::controller {
 
 inline constexpr std::size_t kScramCredentialsMax = 200'000;
-// Of a user's name, and of a salt.
+// The size limit of a SCRAM user's name, and also of a salt.
 inline constexpr std::size_t kScramFieldBytesMax = 1'024;
-// Every user may create tokens.
+// The cluster holds at most this many delegation tokens. The limit is needed because every user may
+// create them.
 inline constexpr std::size_t kTokensMax = 20'000;
-// Tokens take one part in so many of moldau.metadata.bytes. One owner has as small a part of the
-// tokens' number and of their bytes.
+// All tokens together may use 1/kTokenParts of moldau.metadata.bytes. One owner may use
+// 1/kTokenParts of those bytes, and of kTokensMax.
 inline constexpr std::int64_t kTokenParts = 4;
-// Of the owner, the requester and the renewers of one token together.
+// The limit on the total size of the names of one token's owner, requester and renewers.
 inline constexpr std::size_t kTokenNamesBytesMax = 4'096;
 
 // A request whose outcome depends on who sent it.
 template <class Request>
 struct SentBy : Request {
-  std::string principal;  // "User:alice"
-  bool by_plain = false;  // how it has logged in
+  std::string principal;  // The sender, such as "User:alice".
+  bool by_plain = false;  // True if the sender has authenticated with SASL/PLAIN.
 };
 
-// A request names a token by its HMAC, which no record holds. These are the digests of the HMACs
-// that were computed so far, by token id.
+// Maps token ids to the digests of the HMACs that were computed so far. A request identifies a
+// token by its HMAC, which no metadata record holds.
 using TokenDigests = std::map<std::string, std::string>;
 
 }  // namespace moldau::controller

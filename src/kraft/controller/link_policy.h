@@ -1,6 +1,7 @@
-// What the controller asks of the feature that links clusters. The controller stores the settings
-// of links and of linked topics, and only the feature knows what they mean. This base class adds
-// nothing. Without state; any thread.
+// LinkPolicy is the interface through which the controller consults the cluster linking feature.
+// The controller stores the settings of links and of linked topics, but only the feature knows what
+// they mean. The methods of this base class do nothing. A policy has no state, and may be called on
+// any thread.
 #pragma once
 
 #include <cstdint>
@@ -20,33 +21,35 @@ class LinkPolicy {
 
   virtual ~LinkPolicy() = default;
 
-  // Before a change is decided: adds what follows from it, or refuses it.
+  // Is called before the controller decides on a change of a link. It adds to `change` what follows
+  // from it, or returns an error to reject it.
   [[nodiscard]] virtual std::optional<metadata::TopicError> complete(
       const metadata::Image& /*image*/, wire::ChangeLinksRequest::Change& /*change*/) const {
     return std::nullopt;
   }
-  // The settings to store together with records that delete topics or set their cleanup.policy.
-  // The image does not have the records yet.
+  // Returns the settings to store together with `records`, which delete topics or set their
+  // cleanup.policy. The records are not applied to `image` yet.
   [[nodiscard]] virtual Notes notes_for(const metadata::Image& /*image*/,
                                         const config::Layers& /*layers*/,
                                         std::span<const metadata::Record> /*records*/) const {
     return {};
   }
-  // Removes the settings that need a higher moldau.version.
+  // Returns records that remove the settings which need a moldau.version above `level`.
   [[nodiscard]] virtual Notes removals_for_level(const metadata::Image& /*image*/,
                                                  std::int16_t /*level*/) const {
     return {};
   }
-  // Adds to the settings of a new fork.
+  // Adds link settings to those of a new fork, a topic that starts with the records of `source`.
   virtual void note_fork(const metadata::Image& /*image*/, const base::TopicId& /*source*/,
                          config::Values& /*fork*/) const {}
-  // The least leader epoch of a new partition of a topic with these settings.
+  // Returns the lowest leader epoch that a new partition of a topic with these settings may have.
   [[nodiscard]] virtual base::LeaderEpoch first_epoch(const config::Values& /*topic*/) const {
     return base::LeaderEpoch(0);
   }
-  // Whether the setting is stored even beyond moldau.metadata.bytes.
+  // Returns whether the setting must be stored even if the metadata exceeds moldau.metadata.bytes.
   [[nodiscard]] virtual bool must_fit(const wire::ConfigRecord& /*setting*/) const { return false; }
-  // Whether the log and the audit trail leave the setting out, as no operator has changed it.
+  // Returns whether the setting only records a link's progress. No operator has changed such a
+  // setting, so the controller's log and the audit trail leave it out.
   [[nodiscard]] virtual bool is_progress(const metadata::Image& /*before*/,
                                          const wire::ConfigRecord& /*setting*/) const {
     return false;

@@ -1,11 +1,12 @@
-// BrokerWatch notices that a broker's process has died, long before its session would end. It keeps
-// an idle connection to each unfenced broker's listener: the kernel closes that with the process,
-// and refuses the next one. Standby controllers watch too, so that a new active controller knows at
-// once that the old one's broker is gone. An address that never took a connection from here proves
-// nothing: it may be advertised for clients elsewhere. Neither does a refusal while the connection
-// of the broker's heartbeats is open: a proxy before the listener may be restarting. Safety does
-// not rest on any of this: a broker that is fenced by mistake is unfenced by its next heartbeat.
-// Lives on loop 0.
+// BrokerWatch notices that a broker's process has died, long before its session would expire. It
+// keeps an idle connection to each unfenced broker's listener: when the process dies, the kernel
+// closes that connection and refuses the next one. Standby controllers watch too, so that a new
+// active controller knows at once that the broker on the old controller's node is gone.
+//
+// A refused connection proves nothing if the address never accepted one from this node: it may be
+// advertised for clients elsewhere. Nor does it while the broker's heartbeat connection is open: a
+// proxy in front of the listener may be restarting. Safety does not depend on any of this: a broker
+// that is fenced by mistake is unfenced by its next heartbeat. It lives on loop 0.
 #pragma once
 
 #include <atomic>
@@ -27,8 +28,10 @@ class BrokerWatch {
  public:
   struct Options {
     base::BrokerId self;
-    std::string listener;  // of a broker that has none of this name, the first
-    // The broker's process is gone: for_each_dead() names it.
+    // The name of the listener to connect to. For a broker that has no listener of this name, its
+    // first listener is used.
+    std::string listener;
+    // Is called when a broker's process seems to have died. for_each_dead() then reports which.
     std::function<void()> on_death;
   };
 
@@ -38,7 +41,8 @@ class BrokerWatch {
   void follow(const metadata::Image& image);
   using OpenFlag = std::shared_ptr<const std::atomic<bool>>;
   void set_heartbeat_connection(base::BrokerId broker, OpenFlag open);
-  // Those whose listener has refused a connection since then, without a connection for heartbeats.
+  // Calls `visit` for each broker whose listener has refused a connection at or after `since`, and
+  // that has no open heartbeat connection.
   void for_each_dead(base::Instant since,
                      const std::function<void(base::BrokerId, base::BrokerEpoch)>& visit) const;
   rt::Task<> stop();
@@ -62,7 +66,7 @@ class BrokerWatch {
   rt::Loop* loop_;
   Options options_;
   std::map<base::BrokerId, std::shared_ptr<Watched>> watched_;
-  rt::Scope scope_;  // last: its frames use the members above
+  rt::Scope scope_;  // This member is last, because its tasks use the members above.
 };
 
 }  // namespace moldau::broker

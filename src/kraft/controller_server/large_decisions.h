@@ -1,4 +1,5 @@
-// When a decision counts as large, and how it is divided. The simulator makes these sizes small.
+// The thresholds at which a controller decision (the metadata records of one operation) counts as
+// large, and is divided into batches. The simulator sets them low.
 #pragma once
 
 #include <cstddef>
@@ -8,9 +9,11 @@
 namespace moldau::broker {
 
 struct LargeDecisions {
-  // From so many partitions on, a decision about all of them is made off the loop.
+  // In a cluster with at least this many partitions, an operation that concerns all of them is
+  // computed off the event loop.
   std::size_t partitions_min = 20'000;
-  // With a receipt behind them, the most records that a request may name stay one batch.
+  // The number of records in one batch. The largest number that a request may cause still fits into
+  // one batch, together with the receipt record that follows them (see receipts.h).
   std::size_t batch_records = controller::kRecordsInDecisionMax + 1;
 };
 

@@ -1,7 +1,8 @@
 // CommittedFile keeps raft::Committed in the file moldau.committed beside the metadata log, so that
-// a replica knows after a restart what it must not truncate, and how far each voter had come. No
-// commit waits for the file: it is written right after each, and synced within a second. A file
-// that is behind, missing or damaged only protects less, so its errors stop nothing. One loop.
+// a replica knows after a restart what it must not truncate, and how far each voter's log had
+// reached. No commit waits for the file: it is written right after each commit, and synced within a
+// second. A file that is outdated, missing or damaged only gives less protection, so I/O errors on
+// it never stop the node. An instance is used on one loop.
 #pragma once
 
 #include <string>
@@ -19,12 +20,13 @@ class CommittedFile {
  public:
   CommittedFile(rt::Loop& loop, std::string directory);
 
-  // Once, before anything else. Changes no file.
+  // Loads the stored state, and changes no file. Call it once, before any other method.
   [[nodiscard]] rt::Task<raft::Committed> read();
   [[nodiscard]] const raft::Committed& noted() const { return noted_; }
   void note(const raft::Committed& committed);
 
-  // Both run side by side until the token stops.
+  // These two tasks write and sync the file after note(). Run both concurrently; they end when
+  // `token` is stopped.
   [[nodiscard]] rt::Task<> keep_written(rt::StopToken token);
   [[nodiscard]] rt::Task<> keep_synced(rt::StopToken token);
 

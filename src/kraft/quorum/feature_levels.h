@@ -1,5 +1,6 @@
-// FeatureLevels follows the finalized features in metadata records, so that a replica can refuse a
-// quorum that it could not lead before it votes there. One loop.
+// FeatureLevels tracks the finalized feature levels in the metadata records. A replica uses it to
+// refuse, before it votes, a quorum whose levels it could not support as the leader. An instance is
+// used on one loop.
 #pragma once
 
 #include <cstdint>
@@ -14,9 +15,11 @@
 
 namespace moldau::broker {
 
-using LevelsByFeature = std::map<std::string, std::int16_t, std::less<>>;  // those above 0
+// Maps feature names to their finalized levels. Features at level 0 are left out.
+using LevelsByFeature = std::map<std::string, std::int16_t, std::less<>>;
 
-// Names every level that this version does not serve, and the remedy.
+// Returns an error message that names every level which this release does not support, and the
+// remedy. Returns nullopt if it supports all of them.
 [[nodiscard]] std::optional<std::string> unserved_levels_problem(const LevelsByFeature& levels);
 
 class FeatureLevels final : public RaftListener {

@@ -1,7 +1,8 @@
-// QuorumCheck asks the other controllers who they are: once before the node writes anything, and
-// again whenever the node is without a leader. It applies the rules of quorum_rules.h to what they
-// say, and logs whom the node waits for. It asks by DescribeCluster and DescribeConfigs, which
-// Kafka's controllers serve too. Lives on the driver's loop.
+// QuorumCheck asks the other controllers for their cluster id and voters: once before the node
+// writes anything, and again whenever the node has no leader. It applies the rules of
+// quorum_rules.h to the responses, and logs which nodes this node waits for. It sends
+// DescribeCluster and DescribeConfigs, which Kafka's controllers serve too. It lives on the
+// RaftDriver's loop.
 #pragma once
 
 #include <expected>
@@ -21,23 +22,27 @@ namespace moldau::broker {
 
 class QuorumCheck {
  public:
-  // Settings and driver outlive it.
+  // `config` and `raft` must outlive this object.
   QuorumCheck(rt::Loop& loop, const config::BrokerConfig& config, const RaftDriver& raft,
               std::string cluster_id, base::DirectoryId directory,
               client::ChannelSecurity security);
 
-  // Before RaftDriver::start(), and before the controller listeners serve.
+  // Runs the first check, and returns why the node must not start. Call it before
+  // RaftDriver::start(), and before the controller listeners serve requests.
   [[nodiscard]] rt::Task<std::expected<void, std::string>> before_start(rt::StopToken token);
-  // After it, until the token stops.
+  // Repeats the check whenever the node has no leader, until `token` is stopped. Call it after
+  // before_start().
   [[nodiscard]] rt::Task<> watch(rt::StopToken token);
 
-  // Why the node must stop. Only before it first met a leader: a node that has been part of its
-  // cluster waits for it, whatever else turns up at those addresses.
+  // Returns why the node must stop, or nullopt. It is set only before the node first meets a
+  // leader: a node that has been part of its cluster waits for that cluster, whatever else responds
+  // at those addresses.
   [[nodiscard]] const std::optional<std::string>& failed() const { return failed_; }
-  // before_start() found the fault in this node. What other nodes report may pass, as a stale name
-  // does.
+  // Returns true if before_start() found the fault in this node itself. A fault that other nodes
+  // report may be temporary, as with a stale host name.
   [[nodiscard]] bool failed_permanently() const { return failed_permanently_; }
-  // Whom the node waits for; empty while it has a leader.
+  // Returns a text that names the nodes which this node waits for. It is empty while the node has a
+  // leader.
   [[nodiscard]] const std::string& waiting() const { return waiting_; }
 
  private:

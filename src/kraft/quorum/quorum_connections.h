@@ -1,7 +1,8 @@
-// QuorumConnections is the QuorumChannel of a real node. A connection carries one request at a
-// time, and a request that finds none free opens another. So a long poll delays no vote, and a
-// request that the core has given up on delays no later one. The core's rules bound their number:
-// one request a peer in each state, and each ends within the request timeout. One loop.
+// QuorumConnections is the QuorumChannel of a real node: it sends Raft's requests over the network.
+// A connection carries one request at a time, and a request that finds no free connection opens
+// another. So a long poll delays no vote, and a request that the Raft core has abandoned delays no
+// later one. The number of connections is bounded, because the core sends one request to a peer in
+// each state, and each ends within the request timeout. An instance is used on one loop.
 #pragma once
 
 #include <expected>
@@ -18,7 +19,7 @@
 namespace moldau::broker {
 
 struct QuorumConnectionOptions {
-  std::string listener;  // the name of the listener that peers are dialled on
+  std::string listener;  // The name of the peers' listener to connect to.
   PeerSettings settings;
 };
 
@@ -33,13 +34,14 @@ class QuorumConnections final : public QuorumChannel {
                                                                  rt::StopToken token) override;
   rt::Task<std::expected<raft::KRaftVersionRange, std::string>> kraft_versions(
       raft::HostPort address, rt::StopToken token) override;
-  // After the last send() has ended.
+  // Closes the connections. Call it after the last send() has ended.
   rt::Task<> close();
 
  private:
   using Result = std::expected<raft::Response, raft::RpcFailure>;
-  // The core gives a request up at its timeout, however steadily the response arrives. So a
-  // connection fetches little at first, and twice as much after each quick response.
+  // The size limit of a connection's first fetch. The Raft core abandons a request at its timeout,
+  // even while the response is still arriving. So a connection fetches little at first, and doubles
+  // the limit after each quick response.
   static constexpr std::uint32_t kFirstFetchBytes = 64 << 10;
 
   struct Connection {
@@ -62,7 +64,7 @@ class QuorumConnections final : public QuorumChannel {
   rt::Loop* loop_;
   QuorumConnectionOptions options_;
   PeerDialer dialer_;
-  std::vector<Connection> idle_;  // the one that was used longest ago first
+  std::vector<Connection> idle_;  // The free connections, least recently used first.
 };
 
 }  // namespace moldau::broker

@@ -1,5 +1,5 @@
-// QuorumObserver is a RaftListener for those who care about the quorum and not about its records.
-// It is called on the driver's loop.
+// QuorumObserver is a RaftListener for code that needs to know of changes to the quorum, and
+// ignores the metadata records. It is called on the RaftDriver's loop.
 #pragma once
 
 #include <functional>

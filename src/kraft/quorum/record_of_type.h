@@ -1,4 +1,5 @@
-// Picks records of one type out of the metadata log without decoding the others. Pure; any loop.
+// Picks records of one type out of the metadata log without decoding the others. The function is
+// pure, and runs on any loop.
 #pragma once
 
 #include <cstddef>
@@ -11,7 +12,8 @@
 
 namespace moldau::broker {
 
-// Nothing also for a record that cannot be read: whoever applies the log reports that.
+// Returns the decoded record if `value` has the type `Record`, and nullopt otherwise. A corrupt
+// record also gives nullopt; the code that applies the log reports the corruption.
 template <class Record>
 [[nodiscard]] std::optional<Record> record_of_type(const base::SharedBytes& value) {
   // A record starts with its frame version and its type, a byte each.

@@ -1,5 +1,6 @@
-// The SCRAM users of a metadata log as it lies on disk, committed or not. Controllers have to log
-// in to each other before any of them knows what is committed. Values; any loop.
+// StoredUsers collects the SCRAM users from the metadata log on disk, including uncommitted
+// records. Controllers have to authenticate to each other before any of them knows what is
+// committed. It is a value type, usable on any loop.
 #pragma once
 
 #include <map>
@@ -12,7 +13,8 @@ namespace moldau::broker {
 
 struct StoredUsers {
   std::map<metadata::ScramKey, wire::UserScramCredentialRecord> users;
-  bool bootstrapped = false;  // the log has the records that the cluster was formatted with
+  // True if the log has the bootstrap records with which the cluster was formatted.
+  bool bootstrapped = false;
   base::Offset end{0};
 
   void replay(const metadata::Record& record);

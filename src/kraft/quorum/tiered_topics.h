@@ -1,5 +1,6 @@
-// TieredTopics finds the topics in Apache Kafka's tier while the metadata log is recovered, which
-// is before any partition is opened. See metadata/kafka_tier.h. Values; any loop.
+// TieredTopics finds the topics that use Apache Kafka's tiered storage, which Moldau cannot read
+// (see metadata/kafka_tier.h). It does so while the metadata log is recovered, before any partition
+// is opened. It is a value type, usable on any loop.
 #pragma once
 
 #include <map>
@@ -17,11 +18,13 @@ namespace moldau::broker {
 class TieredTopics {
  public:
   void replay(std::span<const base::SharedBytes> records);
-  // Names a tiered topic of which a data directory has a partition.
+  // Returns an error message that names such a topic if a log directory has one of its partitions,
+  // and nullopt otherwise.
   [[nodiscard]] std::optional<std::string> problem(const storage::Storage& storage) const;
 
  private:
-  std::map<base::TopicId, std::string> names_;  // of all topics: a removal has only the id
+  // The names of all topics, because a RemoveTopicRecord has only the id.
+  std::map<base::TopicId, std::string> names_;
   std::set<std::string> tiered_;
   bool own_tier_ = false;
 };

@@ -1,6 +1,7 @@
-// Which epoch wrote which committed offsets. A replica keeps this beyond the start of its log, so
-// that it can check a snapshot or a peer's log against its own. Each span is true by
-// itself, so a history may have gaps. Value types; any loop.
+// An EpochHistory says which leader epoch wrote which committed offsets of the metadata log. A
+// replica keeps it also for offsets below its log start, so that it can check a snapshot or a
+// peer's log against its own. Each span is true by itself, so a history may have gaps. These are
+// value types, usable on any loop.
 #pragma once
 
 #include <cstddef>
@@ -13,24 +14,26 @@
 
 namespace moldau::raft {
 
-// The epoch may reach further on both sides.
+// The offsets [start, end) were written in `epoch`. The epoch may have more offsets on either side.
 struct EpochSpan {
   base::LeaderEpoch epoch{0};
   base::Offset start{0};
   base::Offset end{0};
-  std::optional<base::Timestamp> began;  // of the epoch's first batch
+  std::optional<base::Timestamp> began;  // The timestamp of the epoch's first batch, if known.
   friend bool operator==(const EpochSpan&, const EpochSpan&) = default;
 };
 
-// Sorted by epoch.
+// The spans are sorted by epoch, and each epoch has at most one.
 using EpochHistory = std::vector<EpochSpan>;
-// The oldest go. Release 0.2.0 reads moldau.committed only up to a size of 4 KiB.
+// A history with more spans drops its oldest, because release 0.2.0 reads the file moldau.committed
+// only up to a size of 4 KiB.
 inline constexpr std::size_t kEpochSpansMax = 128;
 inline constexpr std::size_t kEpochSpanBytes = 28;
 
-// Adds the part of the span that lies below `limit`.
+// Adds to `history` the part of `span` that lies below the offset `limit`.
 void add_span(EpochHistory& history, EpochSpan span, base::Offset limit);
-// An offset of `ours` at which the other log has another record.
+// Returns an offset of `ours` at which the other log must have a different record, or nullopt if
+// the two histories do not contradict each other.
 [[nodiscard]] std::optional<base::Offset> find_conflict(const EpochHistory& ours,
                                                         const EpochHistory& theirs);
 

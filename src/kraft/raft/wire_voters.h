@@ -1,5 +1,6 @@
-// Between AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter and the core's VoterChangeRequest, as
-// wire_messages.h does for the other RPCs. Pure; any loop.
+// Converts between the wire messages of AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter and the
+// Raft core's VoterChangeRequest, as wire_messages.h does for the other RPCs. The functions are
+// pure, and run on any loop.
 #pragma once
 
 #include <optional>
@@ -15,7 +16,8 @@
 
 namespace moldau::raft {
 
-// The range of kraft.version in a request to add is ours: the message has none, the voter is asked.
+// AddRaftVoter has no field for the supported range of kraft.version, so the result has this node's
+// own range. The new voter is asked for its range separately.
 [[nodiscard]] VoterChangeRequest voter_change_of(const wire::AddRaftVoterRequest& request);
 [[nodiscard]] VoterChangeRequest voter_change_of(const wire::RemoveRaftVoterRequest& request);
 [[nodiscard]] VoterChangeRequest voter_change_of(const wire::UpdateRaftVoterRequest& request);
@@ -27,7 +29,8 @@ namespace moldau::raft {
 [[nodiscard]] wire::UpdateRaftVoterRequest update_request(const VoterChangeRequest& change,
                                                           std::string_view cluster_id);
 
-// `listener` is the one that the request came on.
+// Builds the wire response to a voter change. `listener` names the listener on which the request
+// arrived.
 template <class Message>
 [[nodiscard]] Message voter_change_response(const VoterChangeResponse& response,
                                             std::string_view listener) {

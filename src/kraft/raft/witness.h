@@ -1,7 +1,8 @@
-// What replicas remember of each other, so that a voter with an emptied or restored disk is
-// noticed. Such a voter has forgotten votes and records that it acknowledged, and Raft's elections
-// rely on both. Only committed records count as a voter's progress, because no leader truncates
-// those. Value types; any loop.
+// The replicas of the metadata log remember each voter's progress, so that a voter whose disk was
+// emptied or restored from a backup is noticed. Such a voter has forgotten votes and records that
+// it acknowledged, and Raft's elections rely on both. A replica that remembers a voter's progress
+// is a "witness" of that voter. Only committed records count as progress, because no leader
+// truncates those. These are value types, usable on any loop.
 #pragma once
 
 #include <cstddef>
@@ -15,36 +16,43 @@
 
 namespace moldau::raft {
 
-// So many fit into the last sector of moldau.committed.
+// Progress is kept for at most this many voters, which fit into the last sector of the file
+// moldau.committed.
 inline constexpr std::size_t kWitnessedVotersMax = 29;
 
-// The part that outlives a restart.
+// What a replica knows of the voters' progress. It is stored on disk and survives a restart.
 struct Witnessed {
-  // For each voter, the end of the committed records that it has had on its disk.
+  // Maps each voter to the end of the committed records that it is known to have had on its disk.
   std::map<base::BrokerId, OffsetAndEpoch> progress;
-  // This replica was found with less than it once had, and has not caught up with a leader since.
+  // True if this replica was found to have a shorter log than it once had, and has not caught up
+  // with a leader since.
   bool restored = false;
 
   void raise(base::BrokerId voter, OffsetAndEpoch reached);
   [[nodiscard]] OffsetAndEpoch of(base::BrokerId voter) const;
-  // Every legitimate leader has a log that reaches this point.
+  // Returns the highest progress of any voter. The log of every legitimate leader reaches it.
   [[nodiscard]] OffsetAndEpoch furthest() const;
   friend bool operator==(const Witnessed&, const Witnessed&) = default;
 };
 
-// What a replica tells its peers in each message.
+// What a replica sends to its peers in each Raft message, so that they can detect restored voters.
 struct Testimony {
   Witnessed witnessed;
-  bool just_started = false;  // it has met no leader yet, so it may be restored without knowing
-  bool accepts_loss = false;  // the operator has told it to count restored voters
+  // True if the sender has not met a leader since its start. Its disk may then have been restored
+  // without its knowing.
+  bool just_started = false;
+  // True if the operator has told the sender to count the votes of restored voters, at the risk of
+  // losing metadata.
+  bool accepts_loss = false;
   friend bool operator==(const Testimony&, const Testimony&) = default;
 };
 
-// A byte of flags, a byte for the count, and 16 bytes for each voter. Frozen; see docs/formats.md.
+// The encoding has a byte of flags, a byte for the number of voters, and 16 bytes for each voter.
+// The format is frozen; see docs/formats.md.
 inline constexpr std::size_t kTestimonyHeadBytes = 2;
 inline constexpr std::size_t kTestimonyVoterBytes = 16;
 [[nodiscard]] std::vector<std::byte> encode_testimony(const Testimony& testimony);
-// Passes over bytes behind the last voter.
+// Returns nullopt if the input is too short. Bytes after the last voter are ignored.
 [[nodiscard]] std::optional<Testimony> decode_testimony(base::Bytes bytes);
 
 }  // namespace moldau::raft

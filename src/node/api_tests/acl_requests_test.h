@@ -1,5 +1,5 @@
-// Requests in the name of some user, for the tests of ACLs, the audit trail and HTTP logins. The
-// nodes and all other requests are User:ANONYMOUS, a super user.
+// Sends requests as a given user, for the tests of ACLs, the audit trail and HTTP logins. The nodes
+// and all other requests use User:ANONYMOUS, which is a super user.
 #pragma once
 
 #include "node/api_tests/node_test.h"
@@ -31,7 +31,7 @@ inline wire::CreateAclsRequest allowing(const std::string& user, metadata::AclOp
   return request;
 }
 
-// On loop 0.
+// Has the broker serve `message` as if `asker` had sent it. It runs on loop 0.
 template <class Message>
 rt::Task<Answer> serve_as(Broker* broker, const ListenerInfo* listener, Asker asker,
                           Message message, std::int16_t version) {

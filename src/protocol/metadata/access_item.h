@@ -1,5 +1,6 @@
-// One ACL, one quota, or one user with all its SCRAM credentials, as a link between clusters copies
-// it. docs/formats.md has its bytes. Those of a user are a secret. Pure; any thread.
+// An AccessItem is what a cluster link copies as a unit: one ACL, one quota, or one user with all
+// its SCRAM credentials. docs/formats.md describes the encoding. An encoded user is a secret. The
+// functions are pure, and run on any thread.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +15,8 @@
 
 namespace moldau::metadata {
 
-// The numbers are sent between clusters (frozen), and are the indexes of AccessItem.
+// The numbers are the indexes of the variant AccessItem. They are sent between clusters, and are
+// frozen.
 enum class AccessKind : std::int8_t { kAcls = 0, kQuotas = 1, kUsers = 2 };
 
 struct QuotaItem {
@@ -25,7 +27,8 @@ struct QuotaItem {
 
 struct UserItem {
   std::string name;
-  std::vector<wire::UserScramCredentialRecord> credentials;  // by mechanism
+  // The credentials are sorted by mechanism.
+  std::vector<wire::UserScramCredentialRecord> credentials;
 };
 
 using AccessItem = std::variant<Acl, QuotaItem, UserItem>;
@@ -35,15 +38,16 @@ using AccessItem = std::variant<Acl, QuotaItem, UserItem>;
 }
 
 [[nodiscard]] std::string encode_item(const AccessItem& item);
-// Nothing for bytes that encode_item() does not make.
+// Returns nullopt for bytes that encode_item() could not have produced.
 [[nodiscard]] std::optional<AccessItem> decode_item(std::string_view bytes);
-// The same for all values of one quota, and for all passwords of one user.
+// Returns a key that identifies the item. It is the same for all values of one quota, and for all
+// passwords of one user.
 [[nodiscard]] std::string identity_of(const AccessItem& item);
-// "the user alice"; without a secret.
+// Describes the item without revealing a secret, such as "the user alice".
 [[nodiscard]] std::string item_text(const AccessItem& item);
 
 [[nodiscard]] std::vector<AccessItem> items_in(const Image& image, AccessKind kind);
-// The item with that identity.
+// Returns the item in `image` that has the same identity_of() as `like`, or nullopt.
 [[nodiscard]] std::optional<AccessItem> find_item(const Image& image, const AccessItem& like);
 
 }  // namespace moldau::metadata

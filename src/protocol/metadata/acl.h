@@ -1,6 +1,7 @@
-// An ACL as a value, the filters that select ACLs, and the names that people write for their parts.
-// The numbers are those of Kafka's records and requests (frozen). Any loop. Source: AclOperation,
-// ResourceType, PatternType, AclPermissionType, AclBindingFilter (4.4).
+// An ACL as a value, the filters that select ACLs, and the names that users type for their parts.
+// The enums have the numbers of Kafka's records and requests, which are frozen. All may be used on
+// any loop. Source: AclOperation, ResourceType, PatternType, AclPermissionType, AclBindingFilter
+// (4.4).
 #pragma once
 
 #include <compare>
@@ -12,7 +13,7 @@
 namespace moldau::metadata {
 
 enum class AclResource : std::int8_t {
-  kAny = 1,  // in filters
+  kAny = 1,  // This value is valid only in filters.
   kTopic = 2,
   kGroup = 3,
   kCluster = 4,
@@ -22,14 +23,14 @@ enum class AclResource : std::int8_t {
 };
 
 enum class AclPattern : std::int8_t {
-  kAny = 1,    // in filters
-  kMatch = 2,  // in filters: each pattern that applies to the name
+  kAny = 1,    // This value is valid only in filters.
+  kMatch = 2,  // In a filter, this matches every pattern that applies to the name.
   kLiteral = 3,
   kPrefixed = 4,
 };
 
 enum class AclOperation : std::int8_t {
-  kAny = 1,  // in filters
+  kAny = 1,  // This value is valid only in filters.
   kAll = 2,
   kRead = 3,
   kWrite = 4,
@@ -47,17 +48,18 @@ enum class AclOperation : std::int8_t {
 };
 
 enum class AclPermission : std::int8_t {
-  kAny = 1,  // in filters
+  kAny = 1,  // This value is valid only in filters.
   kDeny = 2,
   kAllow = 3,
 };
 
 inline constexpr std::string_view kAclCluster = "kafka-cluster";
-// As a literal name: each resource of the type. As a host: each address.
+// As a literal resource name, this matches every resource of the type. As a host, it matches every
+// address.
 inline constexpr std::string_view kAclWildcard = "*";
 inline constexpr std::string_view kAclEveryone = "User:*";
 
-// The resources that an ACL is about.
+// The resources to which an ACL applies, like Kafka's ResourcePattern.
 struct AclTarget {
   AclResource type = AclResource::kTopic;
   AclPattern pattern = AclPattern::kLiteral;
@@ -85,7 +87,7 @@ struct Acl {
   friend bool operator==(const Acl&, const Acl&) = default;
 };
 
-// What is not set matches everything.
+// Selects ACLs. A field that is nullopt or kAny matches everything.
 struct AclFilter {
   AclResource type = AclResource::kAny;
   AclPattern pattern = AclPattern::kAny;
@@ -99,7 +101,7 @@ struct AclFilter {
   [[nodiscard]] bool matches(const AclEntry& entry) const;
 };
 
-// The filter of a DescribeAcls request, or one of a DeleteAcls request.
+// Returns the filter of a DescribeAcls request, or one filter of a DeleteAcls request.
 template <class Message>
 [[nodiscard]] AclFilter acl_filter_of(const Message& message) {
   return {.type = AclResource{message.resource_type_filter},
@@ -111,7 +113,7 @@ template <class Message>
           .permission = AclPermission{message.permission_type}};
 }
 
-// The ACL of a metadata record, or of a match in a DeleteAcls response.
+// Returns the ACL in a metadata record, or in a match of a DeleteAcls response.
 template <class Message>
 [[nodiscard]] Acl acl_of(const Message& message) {
   return {.target = {.type = AclResource{message.resource_type},
@@ -123,25 +125,26 @@ template <class Message>
                     .permission = AclPermission{message.permission_type}}};
 }
 
-// "transactional-id", "prefixed", "describe-configs", "allow"; empty for a number without a name.
+// These return names such as "transactional-id", "prefixed", "describe-configs" and "allow". The
+// result is empty for an unknown value.
 [[nodiscard]] std::string_view name_of(AclResource type);
 [[nodiscard]] std::string_view name_of(AclPattern pattern);
 [[nodiscard]] std::string_view name_of(AclOperation operation);
 [[nodiscard]] std::string_view name_of(AclPermission permission);
-// The way back. Case, '-' and '_' do not count, so Kafka's DescribeConfigs and DESCRIBE_CONFIGS
-// work too.
+// These parse the names that name_of() returns. Case, '-' and '_' are ignored, so Kafka's
+// DescribeConfigs and DESCRIBE_CONFIGS work too.
 [[nodiscard]] std::optional<AclResource> acl_resource_named(std::string_view text);
 [[nodiscard]] std::optional<AclOperation> acl_operation_named(std::string_view text);
 
-// "topic:orders", "topic:orders-*" for a prefix, "topic:*", "cluster".
+// Returns a text such as "topic:orders", "topic:orders-*" for a prefix, "topic:*" or "cluster".
 [[nodiscard]] std::string to_text(const AclTarget& target);
-// "allow User:alice read on topic:orders from 10.0.0.1".
+// Returns a text such as "allow User:alice read on topic:orders from 10.0.0.1".
 [[nodiscard]] std::string to_text(const Acl& acl);
 
-// Whether the host of an ACL stands for a client's numeric address: "*", the address in any of its
-// spellings (Java writes ::1 as 0:0:0:0:0:0:0:1), or a network such as 10.0.0.0/8.
+// Returns whether an ACL's `host` matches a client's numeric `address`. The host may be "*", the
+// address in any spelling (Java writes ::1 as 0:0:0:0:0:0:0:1), or a network such as 10.0.0.0/8.
 [[nodiscard]] bool acl_host_matches(std::string_view host, std::string_view address);
-// Whether it can stand for any address at all; a name cannot.
+// Returns whether `host` can match any address at all. A host name cannot.
 [[nodiscard]] bool is_acl_host(std::string_view host);
 
 }  // namespace moldau::metadata

@@ -1,8 +1,8 @@
-// AclSet is the cluster's ACLs, ordered so that a decision takes a few lookups however many there
-// are, and it decides as Kafka's StandardAuthorizer does: a super user may do everything; then a
-// denial wins over a permission; then what nothing allows is denied, unless no ACL at all is about
-// the resource and the policy opens such resources. A persistent value, as the image that holds it.
-// Source: StandardAuthorizerData.java, Authorizer.java (4.4).
+// AclSet holds the cluster's ACLs, ordered so that authorizing takes a few lookups however many
+// there are. It decides as Kafka's StandardAuthorizer does: a super user may do everything, a DENY
+// wins over an ALLOW, and what no ACL allows is denied, unless the resource has no ACL at all and
+// the policy opens such resources. Like the image that holds it, it is a persistent data structure,
+// whose copies share memory. Source: StandardAuthorizerData.java, Authorizer.java (4.4).
 #pragma once
 
 #include <cstddef>
@@ -37,17 +37,17 @@ struct AclDecision {
   enum class Ground : std::uint8_t {
     kSuperUser,
     kRule,
-    kNoRule,  // the resource has ACLs, and none of them allows this
-    kNoAcls,  // it has none
+    kNoRule,  // The resource has ACLs, and none of them allows the operation.
+    kNoAcls,  // The resource has no ACLs.
   };
 
   bool allowed = false;
   Ground ground = Ground::kNoAcls;
-  // With kRule; valid while the set is.
+  // The ACL that decided, if `ground` is kRule. The pointers are valid as long as the AclSet is.
   const AclTarget* target = nullptr;
   const AclEntry* entry = nullptr;
 
-  // The ground as a clause: "the rule: deny User:* all on topic:pay*".
+  // Returns the reason as a clause, such as "the rule: deny User:* all on topic:pay*".
   [[nodiscard]] std::string why() const;
 };
 
@@ -61,14 +61,16 @@ class AclSet {
   void remove(const Acl& acl, const base::Uuid& id);
 
   [[nodiscard]] bool contains(const Acl& acl) const;
-  // Visits the ACLs of one target after the other. Returns how many it had to look at.
+  // Calls `visit` for each ACL that matches `filter`, grouped by target. Returns how many targets
+  // and entries it had to examine.
   std::size_t for_each(const AclFilter& filter, const Visit& visit) const;
 
   [[nodiscard]] AclDecision decide(const AclPolicy& policy, const AclQuestion& question) const;
-  // Whether there is some resource of the type on which it is allowed; the name does not count.
+  // Returns whether the operation is allowed on at least one resource of the type. The name in
+  // `question` is ignored.
   [[nodiscard]] bool allows_any(const AclPolicy& policy, AclQuestion question) const;
 
-  // Whether the two are the same copy.
+  // Returns whether both sets share their storage, so that one is an unchanged copy of the other.
   [[nodiscard]] bool same_as(const AclSet& other) const { return targets_.same_as(other.targets_); }
   [[nodiscard]] std::size_t memory_bytes(std::size_t acls) const {
     return targets_.memory_bytes() + acls * Entries::entry_bytes();
@@ -80,7 +82,8 @@ class AclSet {
     AclPattern pattern;
     std::string_view name;
   };
-  // Names descend, so that a lower bound is the longest candidate for a prefix.
+  // Orders names in descending order, so that a lower bound finds the longest candidate for a
+  // prefix.
   struct TargetOrder {
     template <class A, class B>
     bool operator()(const A& a, const B& b) const {
@@ -89,7 +92,7 @@ class AclSet {
       return std::string_view(a.name) > std::string_view(b.name);
     }
   };
-  // A principal alone stands before its first entry.
+  // Orders entries, and lets a lower bound by principal alone find that principal's first entry.
   struct EntryOrder {
     bool operator()(const AclEntry& a, const AclEntry& b) const { return a < b; }
     bool operator()(const AclEntry& a, std::string_view b) const { return a.principal < b; }
@@ -99,7 +102,8 @@ class AclSet {
   // Visits the targets that apply to a resource.
   template <class VisitTarget>
   void for_targets_of(AclResource type, std::string_view name, const VisitTarget& visit) const;
-  // The entry that denies it, else one that allows it; null when none says anything.
+  // Returns the entry that denies the operation, or else one that allows it, or null if none
+  // applies.
   [[nodiscard]] static const AclEntry* entry_for(const Entries& entries,
                                                  const AclQuestion& question);
 

@@ -1,6 +1,6 @@
-// The one predicate that says whether some replicas may commit a record. Leaders, the controller
-// and the tools all ask it, because eligible leaders are safe only while they agree. Pure; any
-// loop.
+// can_commit() is the one predicate that says whether a set of replicas may commit a record.
+// Leaders, the controller and the tools all use it, because eligible leader replicas are safe only
+// while all of them agree. The functions are pure, and run on any loop.
 #pragma once
 
 #include <algorithm>
@@ -24,19 +24,21 @@ struct Spread {
   friend bool operator==(const Spread&, const Spread&) = default;
 };
 
-// What a commit needs. For racks and regions, 1 is no rule: brokers without a rack meet it.
+// The replicas, racks and regions that a commit needs. A minimum of 1 rack or region is no
+// restriction: brokers without a rack meet it.
 struct Minimum {
   std::int32_t replicas = 1;  // min.insync.replicas
   std::int32_t racks = 1;     // moldau.min.insync.racks
   std::int32_t regions = 1;   // moldau.min.insync.regions
 
   [[nodiscard]] constexpr bool has_rack_rule() const { return racks > 1 || regions > 1; }
-  // The minimum of a partition with `count` replicas. Racks and regions are never capped.
+  // Returns this minimum for a partition with `count` replicas. Only the number of replicas is
+  // capped, never the racks or regions.
   [[nodiscard]] constexpr Minimum capped_at(std::size_t count) const {
     return {std::cmp_less(count, replicas) ? static_cast<std::int32_t>(count) : replicas, racks,
             regions};
   }
-  // The same racks and regions with any number of replicas.
+  // Returns a minimum with the same racks and regions that any number of replicas meets.
   [[nodiscard]] constexpr Minimum racks_only() const { return {0, racks, regions}; }
 
   friend bool operator==(const Minimum&, const Minimum&) = default;
@@ -47,7 +49,7 @@ struct Minimum {
          std::max(members.regions, 1) >= minimum.regions;
 }
 
-// A region is what stands before the slash of a rack, or all of it.
+// Returns the region of a broker.rack: the part before the slash, or all of it if it has none.
 [[nodiscard]] constexpr std::string_view region_of(std::string_view rack) {
   return rack.substr(0, rack.find('/'));
 }
@@ -55,7 +57,8 @@ struct Minimum {
 // Returns a broker's whole broker.rack, or an empty view if it has none or is unknown.
 using RackOf = std::function<std::string_view(base::BrokerId)>;
 
-// A broker without a rack adds a replica, but no rack and no region. It does not allocate.
+// Counts the replicas, racks and regions of `members`, without allocating. A broker without a rack
+// adds a replica, but no rack and no region.
 [[nodiscard]] Spread spread_of(std::span<const base::BrokerId> members, const RackOf& rack_of);
 
 }  // namespace moldau::metadata

@@ -1,6 +1,6 @@
-// A controller's registration has no field for broker.rack, so the rack is in the name of a feature
-// that is never finalized. Apache Kafka and every release keep it, in snapshots too. Pure; any
-// loop.
+// A controller's registration has no field for broker.rack, so the rack is encoded in the name of a
+// feature that is never finalized. Apache Kafka and every Moldau release preserve that feature,
+// also in snapshots. The function is pure, and runs on any loop.
 #pragma once
 
 #include <string_view>
@@ -10,10 +10,10 @@
 
 namespace moldau::metadata {
 
-// Frozen. The rack follows it.
+// The feature's name is this frozen prefix, followed by the rack.
 inline constexpr std::string_view kRackFeaturePrefix = "moldau.rack=";
 
-// The racks of the registered controllers that have announced one.
+// Returns the racks of the registered controllers that have announced one.
 [[nodiscard]] inline NodeRacks controller_racks(const Image& image) {
   NodeRacks racks;
   for (const auto& [id, controller] : image.controllers()) {

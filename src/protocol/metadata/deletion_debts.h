@@ -1,6 +1,6 @@
-// What the metadata remembers of deletions, for the disks and the store that have not carried them
-// out yet. The notes are ConfigRecords of two types, which older releases keep and ignore; their
-// names and texts are frozen. Pure; any loop.
+// The metadata keeps notes of deletions that a broker's disk or the object store may not have
+// carried out yet. The notes are ConfigRecords of two resource types, which older releases keep and
+// ignore; their names and texts are frozen. The functions are pure, and run on any loop.
 #pragma once
 
 #include <cstddef>
@@ -15,34 +15,39 @@
 
 namespace moldau::metadata {
 
-// The resource has a topic's name. Each key is the id of a deleted topic, and its value a number.
+// The resource type of the notes about deleted topics. The resource name is the topic's name, each
+// key is the id of a deleted topic, and its value is DeletedTopicNote::number.
 inline constexpr std::int8_t kDeletedTopicResourceType = 112;
-// The newest stay. Nobody tells the controller that one is paid, since a disk or the store may
-// still go back to a copy.
+// Only this many of the newest notes are kept. A note is not removed when its deletion is done,
+// since a disk or the object store may still be restored from an older copy.
 inline constexpr std::size_t kDeletedTopicNotesMax = 1'000;
-// The resource has a topic's id, and this key.
+// The resource type and the key under which tier_switches() is stored. The resource name is the
+// topic's id.
 inline constexpr std::int8_t kTierSwitchesResourceType = 113;
 inline constexpr std::string_view kTierSwitchesKey = "switches";
 
 struct DeletedTopicNote {
   std::string name;
   base::TopicId id;
-  std::int64_t number = 0;  // a later note has a higher one
+  std::int64_t number = 0;  // A later note has a higher number.
 };
-// Oldest first.
+// Returns the notes of all deleted topics, oldest first.
 [[nodiscard]] std::vector<DeletedTopicNote> deleted_topic_notes(const Image& image);
-// Those of one name, without an id that a restore has used again.
+// Returns the ids of the deleted topics that had this name, except those that a restore has brought
+// back.
 [[nodiscard]] std::vector<base::TopicId> deleted_topics_named(const Image& image,
                                                               std::string_view name);
 
-// Nothing unless the topic's tier was ever turned off. Else a count that rises each time, at least
-// to the clock. It is 0 while a leader may run a release that does not put it into the manifest.
+// Returns a counter that rises, at least to the wall clock time, whenever the topic's tiered
+// storage is turned off, or nullopt if it never was. It is 0 while a leader may run a release that
+// does not write the counter into the partition's manifest.
 [[nodiscard]] std::optional<std::int64_t> tier_switches(const Image& image,
                                                         const base::TopicId& topic);
 
-// It is tiered, or may have been.
+// Returns whether the topic is tiered or may have been, so that the object store may have its data.
 [[nodiscard]] bool may_have_objects(const Image& image, const Topic& topic);
-// The topics of `before` that may have objects, and that `after` lacks.
+// Returns the topics that are in `before` but not in `after`, and may have data in the object
+// store.
 [[nodiscard]] std::vector<base::TopicId> deleted_between(const Image& before, const Image& after);
 
 }  // namespace moldau::metadata

@@ -1,4 +1,5 @@
-// Which topic a side topic or a conflict topic of a link holds records of. Pure; any loop.
+// A cluster link keeps diverged or conflicting records of a topic in a derived topic, such as
+// TOPIC.diverged-N. This header finds the original topic. It is pure, and may be used on any loop.
 #pragma once
 
 #include <string_view>
@@ -8,10 +9,11 @@
 
 namespace moldau::metadata {
 
-// Of the topics and groups that `moldau link rehearse` creates (frozen).
+// The frozen prefix of the topics and groups that `moldau link rehearse` creates.
 inline constexpr std::string_view kRehearsalPrefix = "__rehearsal.";
 
-// By the derived topic's settings. Null for any other topic, and when the origin is gone.
+// Returns the topic whose records a derived topic with these settings holds. Returns null if the
+// settings are not those of a derived topic, or if the original is deleted.
 [[nodiscard]] inline const Topic* origin_of(const Image& image [[clang::lifetimebound]],
                                             const config::Values& settings) {
   const std::string_view mark = config::text_at(settings, config::kLinkTailOfKey);

@@ -1,4 +1,5 @@
-// The era in a cluster's metadata. Pure; any loop.
+// Reads the cluster's era from its metadata. An era is a stretch of history in which the disks were
+// not restored or copied (docs/internals/eras.md). The functions are pure, and run on any loop.
 #pragma once
 
 #include <optional>
@@ -13,13 +14,16 @@ namespace moldau::metadata {
 
 inline constexpr auto kEraResource = static_cast<ResourceType>(config::kEraResourceType);
 
-// Beside the era: whether these disks may be a copy of a stopped cluster. The texts are frozen.
-// Each may stand for the next era in config::kEraChangeTag.
+// This key, stored beside the era, says whether the cluster's disks may be a copy of a stopped
+// cluster's. Its three values below are frozen. A broker may send one of them in place of the next
+// era in config::kEraChangeTag.
 inline constexpr std::string_view kDoubtKey = "doubt";
 inline constexpr std::string_view kNoDoubt = "none";
-// A broker has moved. The next step vouches for it.
+// A broker's disk or address has changed, so it may be a copy. The cluster's next step, an update
+// of the era in the metadata and the object store, clears this value.
 inline constexpr std::string_view kOpenDoubt = "open";
-// Nobody has vouched, so the cluster adds to the store and gives up no record there.
+// No broker has confirmed that the cluster is the original. It then adds to the object store, but
+// deletes no record there.
 inline constexpr std::string_view kHeldDoubt = "held";
 
 [[nodiscard]] inline std::string_view doubt_of(const Image& image) {
@@ -32,7 +36,9 @@ inline constexpr std::string_view kHeldDoubt = "held";
   return image.feature_level(kMoldauVersionFeature) >= kErasLevel;
 }
 
-// A broker before release 0.8.0 keeps the era, but would write a backup after each step.
+// Returns whether the cluster may advance its era by steps. At kTiersLevel that needs all brokers
+// on release 0.8.0 or later: an older broker keeps the era, but would write a backup after each
+// step.
 [[nodiscard]] inline bool takes_era_steps(const Image& image) {
   if (image.feature_level(kMoldauVersionFeature) != kTiersLevel) return has_eras_level(image);
   for (const auto& [id, broker] : image.brokers()) {
@@ -46,7 +52,8 @@ inline constexpr std::string_view kHeldDoubt = "held";
   return config::Era::parse(config::text_at(image.configs(kEraResource, ""), config::kEraKey));
 }
 
-// 0 in a cluster that has never gone back.
+// Returns the leader epoch at which the current era began. It is 0 in a cluster that was never
+// restored or copied.
 [[nodiscard]] inline base::LeaderEpoch era_epoch_of(const Image& image) {
   return era_of(image).value_or(config::Era()).first_epoch;
 }

@@ -1,7 +1,8 @@
-// Topics in Apache Kafka's tiered storage. Moldau would serve only their local records, and would
-// raise their log start, after which Kafka deletes the remote segments. So a broker that has a
-// replica of one does not run. Tiered topics are Kafka's while moldau.version is below 5, and the
-// controller does not raise it to 5 while there is one. Pure; any loop.
+// Detects topics in Apache Kafka's tiered storage. Moldau would serve only their local records and
+// would raise their log start offset, after which Kafka deletes the remote segments. So a broker
+// that has a replica of such a topic refuses to run. Tiered topics count as Kafka's while
+// moldau.version is below 5, and the controller does not raise it to 5 while there is one. The
+// functions are pure, and run on any loop.
 #pragma once
 
 #include <optional>
@@ -20,16 +21,19 @@ inline constexpr std::string_view kRemoteStorageKey = "remote.storage.enable";
 [[nodiscard]] std::string tiered_topic_error(std::string_view topic);
 
 [[nodiscard]] bool has_own_tier(const Image& image);
-// Whether the cluster may have written to a store. A rule for racks raises the level without one.
+// Returns whether the cluster may have written to an object store. moldau.version alone does not
+// show that, because a rack minimum raises it without a store.
 [[nodiscard]] bool may_have_store(const Image& image);
-// Of either tier: some tiered topic, and one of which the broker has a replica.
+// These return the name of any tiered topic, and of one with a replica on `broker`, or nullopt.
+// Both Kafka's and Moldau's tiered storage count.
 [[nodiscard]] std::optional<std::string> any_tiered_topic(const Image& image);
 [[nodiscard]] std::optional<std::string> tiered_replica(const Image& image, base::BrokerId broker);
 
-// That error, if the broker has a replica of a topic in Kafka's tier.
+// Returns tiered_topic_error() if the broker has a replica of a topic in Kafka's tiered storage,
+// and nullopt otherwise.
 [[nodiscard]] std::optional<std::string> tiered_replica_error(const Image& image,
                                                               base::BrokerId broker);
-// The same, among the topics that have changed.
+// This overload checks only the topics in `changes`.
 [[nodiscard]] std::optional<std::string> tiered_replica_error(const Image& image,
                                                               base::BrokerId broker,
                                                               const Changes& changes);

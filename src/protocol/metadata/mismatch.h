@@ -1,5 +1,6 @@
-// Finds the ACLs and quotas that can match no request. Kafka stores them, so the controller does
-// too; the commands, the console, the controller's log and `check` warn. Pure; any loop.
+// Finds the ACLs and quotas that can never match a request. Kafka stores them, so the controller
+// does too, but the commands, the console, the controller's log and `moldau check` warn of them.
+// The functions are pure, and run on any loop.
 #pragma once
 
 #include <expected>
@@ -13,7 +14,7 @@
 
 namespace moldau::metadata {
 
-// Whether a broker ever asks for the operation on that type of resource; else the error.
+// Returns an error if no request ever needs `operation` on this type of resource.
 [[nodiscard]] std::expected<void, std::string> check_acl_pair(AclOperation operation,
                                                               AclResource type);
 
@@ -21,7 +22,7 @@ namespace moldau::metadata {
     const Acl& acl, std::span<const std::string> super_users = {});
 [[nodiscard]] std::optional<config::Mismatch> quota_mismatch(const QuotaEntity& entity);
 
-// Of a record, a request or a response.
+// Builds a QuotaEntity from the entity list of a metadata record, a request or a response.
 template <class Parts>
 [[nodiscard]] QuotaEntity quota_entity_of(const Parts& parts) {
   QuotaEntity entity;

@@ -1,5 +1,5 @@
-// Tells a node of Apache Kafka from one of Moldau by the features in its registration. Pure; any
-// loop.
+// Distinguishes Apache Kafka nodes from Moldau nodes by the features in their registrations. The
+// functions are pure, and run on any loop.
 #pragma once
 
 #include <chrono>
@@ -14,8 +14,8 @@ namespace moldau::metadata {
 // to collect garbage.
 inline constexpr auto kKafkaSessionTimeout = std::chrono::seconds(9);
 
-// Release 0.1.0 lists no moldau.version. Every Kafka that reaches its metadata.version lists
-// share.version too.
+// Returns whether a node runs Moldau 0.1.0. Like Kafka, that release lists no moldau.version. But
+// every Kafka that supports the same metadata.version also lists share.version, and 0.1.0 does not.
 [[nodiscard]] inline bool runs_first_release(const Features& features) {
   constexpr std::int16_t kItsMetadataVersion = 30;
   const auto version = features.find(kMetadataVersionFeature);

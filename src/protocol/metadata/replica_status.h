@@ -1,6 +1,6 @@
-// Who may lead a partition. status_of() says what the metadata knows of a replica, and may_lead()
-// is the one rule that every election follows. Its table is "Who may lead" in
-// docs/internals/elections.md. Pure; any loop.
+// Decides which replica may lead a partition. status_of() says what the metadata knows of a
+// replica, and may_lead() is the one rule that every election follows. The table "Who may lead" in
+// docs/internals/elections.md lists the cases. The functions are pure, and run on any loop.
 #pragma once
 
 #include <cstdint>
@@ -13,34 +13,36 @@
 
 namespace moldau::metadata {
 
-// What a replica's directory id says, given the directories that its broker has registered.
+// The state of a replica's storage, found by comparing its directory id with the log directories
+// that its broker has registered.
 enum class Place : std::uint8_t {
   kOnline,
-  kWithdrawn,  // the broker has taken the replica offline, and still has its directory
-  kLost,       // the directory has failed, or was replaced, wiped or restored
+  kWithdrawn,  // The broker has taken the replica offline, and still has its directory.
+  kLost,       // The directory has failed, or was replaced, wiped or restored.
 };
 
 [[nodiscard]] Place place_of(const BrokerRegistration& broker, const base::DirectoryId& recorded);
-// Whether the broker's replica is withdrawn or lost.
+// Returns whether the broker has taken its replica of the partition offline, or has lost it.
 [[nodiscard]] bool is_offline(const BrokerRegistration& broker, const Partition& partition);
-// Whether a replica with this id lies in the directory, online or withdrawn.
+// Returns whether a replica with the directory id `recorded` is in `directory`, either online or
+// taken offline by its broker.
 [[nodiscard]] bool lies_in(const base::DirectoryId& recorded, const base::DirectoryId& directory);
 
-// What a replica is known to have. An election takes the first that it may, in this order.
-// The numbers of both enums are those of replica_status_tag.h (frozen).
+// How complete a replica's log is known to be. An election prefers the earlier values. The numbers
+// of this enum and of Presence are sent in replica_status_tag.h, and are frozen.
 enum class Records : std::uint8_t {
   kInSync = 0,
-  kEligible = 1,    // in the ELR, and the ISR is empty
-  kLastLeader = 2,  // led last, and both the ISR and the ELR are empty
+  kEligible = 1,    // The replica is in the ELR, and the ISR is empty.
+  kLastLeader = 2,  // The replica was the last leader, and both the ISR and the ELR are empty.
   kBehind = 3,
-  kNew = 4,  // a reassignment adds it, so it may be empty
+  kNew = 4,  // A reassignment is adding the replica, so it may be empty.
   kLost = 5,
 };
 
 enum class Presence : std::uint8_t {
   kActive = 0,
   kWithdrawn = 1,
-  kFenced = 2,  // or shutting down, or unregistered
+  kFenced = 2,  // The broker is fenced, shutting down, or unregistered.
 };
 
 struct ReplicaStatus {
@@ -70,25 +72,26 @@ struct Whereabouts {
 [[nodiscard]] ReplicaStatus status_of(const Image& image, const Partition& partition,
                                       base::BrokerId broker);
 
-// Each takes the replicas that those before it take.
+// The kinds of leader election. Each kind accepts all replicas that the kinds before it accept.
 enum class Election : std::uint8_t {
-  kPreferred,   // as kOnline, and the first replica replaces a leader
-  kOnline,      // what the controller does by itself
-  kUnclean,     // the same with unclean.leader.election.enable
-  kRequested,   // an operator's unclean election, which compares no logs
-  kDesignated,  // an operator has compared the logs, and names the replica
+  kPreferred,   // This is like kOnline, but the preferred replica replaces a current leader.
+  kOnline,      // The controller holds this election by itself.
+  kUnclean,     // This is kOnline with unclean.leader.election.enable set.
+  kRequested,   // An operator has asked for an unclean election, which compares no logs.
+  kDesignated,  // An operator has compared the logs, and names the replica.
 };
 
 enum class Mandate : std::uint8_t {
-  kClean,      // the replica has all committed records
-  kUnclean,    // the replica leads alone, and the others drop what it lacks
-  kNominated,  // the replica becomes the only candidate, and is elected when it is online again
+  kClean,      // The replica has all committed records.
+  kUnclean,    // The replica leads alone, and the others truncate the records that it lacks.
+  kNominated,  // The replica becomes the only candidate, and is elected when it is online again.
 };
 
 enum class NoMandate : std::uint8_t { kFenced, kLost, kWithdrawn, kNew, kBehind };
 
 [[nodiscard]] std::expected<Mandate, NoMandate> may_lead(ReplicaStatus status, Election election);
-// A clause whose subject is the replica: "is neither in sync nor eligible".
+// Returns the reason as a clause whose subject is the replica, such as "is neither in sync nor
+// eligible".
 [[nodiscard]] std::string_view to_text(NoMandate reason);
 
 }  // namespace moldau::metadata

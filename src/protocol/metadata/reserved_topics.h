@@ -1,5 +1,6 @@
-// The topics that the cluster keeps for itself, and what clients may not do with them. Handlers ask
-// this table, and name no such topic. Pure; any loop.
+// The table of the topics that the cluster reserves for itself, and of what clients may not do with
+// them. Request handlers consult this table instead of naming such topics. The functions are pure,
+// and run on any loop.
 #pragma once
 
 #include <algorithm>
@@ -19,18 +20,20 @@ struct ReservedTopic {
   enum class When : std::uint8_t { kNever, kAlways, kUnlessAdminClient, kWhileAuditing };
   struct Ban {
     When when = When::kNever;
-    std::string_view message = {};  // empty: that the topic is internal
+    // The error message. If it is empty, the error says that the topic is internal.
+    std::string_view message = {};
   };
 
   std::string_view name;
-  // Null: the name is always reserved.
+  // Returns whether the name is reserved at present. If it is null, the name is always reserved.
   bool (*reserved_while)(const Image&) = nullptr;
-  // The bounds on its settings. A topic without bounds only inherits no policy that deletes.
+  // The kind of records in the topic, which limits its settings. With nullopt, the only limit is
+  // that the topic inherits no cleanup policy that deletes records.
   std::optional<config::OwnRecords> records = std::nullopt;
-  std::string_view content = {};  // for messages about the bounds
-  // Its coordinators find their state by the number of its partitions.
+  std::string_view content = {};  // What the topic holds, for error messages about those limits.
+  // True if coordinators keep their state in the topic, and locate it by the partition count.
   bool has_coordinators = false;
-  // A cluster with a store tiers it without remote.storage.enable.
+  // True if a cluster with an object store tiers the topic even without remote.storage.enable.
   bool tiered_unasked = false;
   Ban write = {When::kAlways};
   Ban trim = {When::kAlways};
@@ -61,7 +64,7 @@ inline constexpr auto kReservedTopics = [] {
        .deletion = {kWhileAuditing,
                     "The audit trail cannot be deleted while it is on. Restart all nodes with "
                     "moldau.audit.enable=false first."},
-       // After a move or a restore, only the store has even the newest entries.
+       // After a move or a restore, even the newest entries are only in the object store.
        .end_of_tiering = {kWhileAuditing,
                           "Turning its tier off could erase the audit trail. Set "
                           "remote.log.copy.disable=true to copy no more, or restart all nodes with "
@@ -76,27 +79,27 @@ inline constexpr auto kReservedTopics = [] {
   });
 }();
 
-// The row of a name, also while that name is not reserved. Null for other names.
+// Returns the table's row for `name`, even while that name is not reserved, or null if it has none.
 [[nodiscard]] constexpr const ReservedTopic* reserved_row(std::string_view name) {
   const auto* row = std::ranges::find(kReservedTopics, name, &ReservedTopic::name);
   return row == kReservedTopics.end() ? nullptr : row;
 }
 
-// Null unless the name is reserved now.
+// Returns the table's row for `name` if the name is reserved at present, and null otherwise.
 [[nodiscard]] inline const ReservedTopic* find_reserved(const Image& image, std::string_view name) {
   const ReservedTopic* row = reserved_row(name);
   if (row == nullptr || row->reserved_while == nullptr) return row;
   return row->reserved_while(image) ? row : nullptr;
 }
 
-// Whether the name is always reserved. Clients see such a topic as internal, and neither a fork nor
-// a Streams topology may create it.
+// Returns whether the name is always reserved. Clients see such a topic as internal, and neither a
+// fork nor a Streams topology may create it.
 [[nodiscard]] constexpr bool is_clusters_own(std::string_view name) {
   const ReservedTopic* row = reserved_row(name);
   return row != nullptr && row->reserved_while == nullptr;
 }
 
-// Kafka's internal topics, which are those of coordinators.
+// Returns whether this is one of Kafka's internal topics, in which coordinators keep their state.
 [[nodiscard]] constexpr bool is_internal_topic(std::string_view name) {
   const ReservedTopic* row = reserved_row(name);
   return row != nullptr && row->has_coordinators;
@@ -111,13 +114,15 @@ struct TopicUse {
   enum class Kind : std::uint8_t { kWrite, kTrim, kDelete, kEndTiering };
 
   Kind kind;
-  std::string_view client_id = {};  // for kWrite
-  bool auditing = false;            // moldau.audit.enable, for kDelete and kEndTiering
+  std::string_view client_id = {};  // The request's client id, which matters for kWrite.
+  // The value of moldau.audit.enable, which matters for kDelete and kEndTiering.
+  bool auditing = false;
 };
 
 [[nodiscard]] std::optional<TopicError> check_use(const ReservedTopic& topic, const TopicUse& use);
 
-// Inline, because Produce asks for every topic.
+// Returns an error if the topic is reserved and forbids this use. It is inline, because Produce
+// calls it for every topic.
 [[nodiscard]] inline std::optional<TopicError> check_reserved(const Image& image,
                                                               std::string_view name,
                                                               const TopicUse& use) {
@@ -125,7 +130,8 @@ struct TopicUse {
   return topic == nullptr ? std::nullopt : check_use(*topic, use);
 }
 
-// The settings that a broker goes by, given those that the topic has stored and has resolved.
+// Returns the settings that a broker applies to a reserved topic: `resolved`, corrected to the
+// topic's limits. `stored` holds the settings that are set on the topic itself.
 [[nodiscard]] config::TopicConfig within_bounds(const ReservedTopic& topic,
                                                 const ConfigValues& stored,
                                                 config::TopicConfig resolved);

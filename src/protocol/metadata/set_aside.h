@@ -1,6 +1,7 @@
-// A topic is set aside if the cluster has filled it with records of another topic, its origin:
+// A topic is "set aside" if the cluster has filled it with records of another topic, its origin:
 // TOPIC.diverged-N, TOPIC.conflicts, TOPIC.rescued-P-N or __rehearsal.TOPIC. No pattern
-// subscription gets such a topic, and the ACLs of its origin hold for it. Pure; any loop.
+// subscription matches such a topic, and the ACLs of its origin apply to it. The functions are
+// pure, and run on any loop.
 #pragma once
 
 #include <string_view>
@@ -9,18 +10,21 @@
 
 namespace moldau::metadata {
 
-// False for the names of almost all other topics.
+// Checks by name alone whether the topic could be set aside. It returns false for almost all
+// ordinary topics.
 [[nodiscard]] bool may_be_set_aside(std::string_view topic);
-// Without the prefix of a rehearsal, if the name has it.
+// Returns `name` without the prefix "__rehearsal.", if it has that prefix.
 [[nodiscard]] std::string_view unrehearsed(std::string_view name [[clang::lifetimebound]]);
-// The origin as far as the name alone tells it; else the name itself.
+// Returns the name of the origin topic as far as the name `topic` shows it, or else `topic` itself.
 [[nodiscard]] std::string_view named_origin(std::string_view topic [[clang::lifetimebound]]);
-// The name of the origin, which may be deleted. Empty for a topic that is not set aside.
+// Returns the name of the topic whose records `topic` holds, even if that origin is deleted. It is
+// empty for a topic that is not set aside.
 [[nodiscard]] std::string_view set_aside_from(const Image& image [[clang::lifetimebound]],
                                               std::string_view topic [[clang::lifetimebound]]);
 
-// A denial of either name holds. Otherwise the origin's ACLs decide, unless a permission names the
-// topic that is set aside. With an empty origin this is AclSet::decide().
+// Authorizes access to a topic that holds records of the topic `origin`. A DENY on either name
+// applies. Otherwise the origin's ACLs decide, unless an ALLOW names the topic itself. With an
+// empty `origin` this equals AclSet::decide().
 [[nodiscard]] AclDecision decide_access(const AclSet& acls [[clang::lifetimebound]],
                                         const AclPolicy& policy, AclQuestion question,
                                         std::string_view origin);

@@ -1,5 +1,6 @@
-// How a feature forbids a change of a topic. The node hands its rules to the controller, which runs
-// all of them before it creates a topic, alters its settings or adds partitions. Pure; any thread.
+// A TopicRule lets a feature forbid a change of a topic. The node hands its rules to the
+// controller, which runs all of them before it creates a topic, alters its settings or adds
+// partitions. Rules are pure, and run on any thread.
 #pragma once
 
 #include <cstddef>
@@ -23,21 +24,22 @@ struct TopicProposal {
   enum class Kind : std::uint8_t { kCreate, kAlter, kGrow };
   enum class Author : std::uint8_t { kClient, kLink, kRestore };
   struct Shape {
-    const ConfigValues& settings;  // the topic's own
+    const ConfigValues& settings;  // The settings that are set on the topic itself.
     std::size_t partitions;
   };
 
-  const Image& image;            // without the change
-  const config::Layers& layers;  // what the settings fall back to
+  const Image& image;            // The metadata before the change.
+  const config::Layers& layers;  // The defaults to which the topic's settings fall back.
   std::string_view name;
   Kind kind;
   Author author;
-  Shape before;  // a new topic had neither settings nor partitions
+  Shape before;  // For a new topic, this has neither settings nor partitions.
   Shape after;
 };
 
-// A rule should refuse only what the change makes worse. A topic from Kafka or an older release may
-// break the rule already, and an operator must be able to repair it step by step.
+// A rule returns an error to reject the change. It should reject only what the change makes worse:
+// a topic from Kafka or an older release may break the rule already, and an operator must be able
+// to repair it step by step.
 using TopicRule = std::optional<TopicError> (*)(const TopicProposal& change);
 
 }  // namespace moldau::metadata

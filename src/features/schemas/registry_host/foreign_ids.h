@@ -1,5 +1,6 @@
-// Whether a topic has records from a cluster that may have a registry of its own, whose ids mean
-// other schemas here. A broker tells, because a reader may not see links or settings. Any loop.
+// Finds out whether a topic has records from a cluster that may have its own schema registry, so
+// that their schema ids would mean other schemas here. The broker decides this, because a consumer
+// may not be allowed to see links or settings. The function runs on any loop.
 #pragma once
 
 #include <string_view>

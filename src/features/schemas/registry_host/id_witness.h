@@ -1,7 +1,8 @@
-// IdWitness is a broker's file moldau.schema-ids, by which it notices that its replica of _schemas
-// may lack ids that were given out. The file holds the highest id that the broker has replayed, for
-// a log that goes back without it, and its own identity, for a restore of both. Each write makes a
-// new file, so a restore that copies only what differs replaces it too. Loop 0.
+// IdWitness manages the file moldau.schema-ids, by which a broker notices that its replica of
+// _schemas may lack schema ids that were already assigned. The file holds the highest id that the
+// broker has replayed, which exposes a log that was rolled back alone. It also holds its own inode
+// and creation time, which expose a restore of both log and file. Each write creates a new file, so
+// a restore that copies only changed files replaces it too. It lives on loop 0.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +17,8 @@
 namespace moldau::broker {
 
 struct IdsSeen {
-  // Why this broker has to skip ids when it leads. The file has these numbers.
+  // Why assigned ids may be missing, so that this broker must skip ids when it leads _schemas.
+  // kCopied means that its files look restored or copied. The file stores these numbers.
   enum class Doubt : std::uint8_t { kNone = 0, kCopied = 1, kUncleanElection = 2 };
 
   std::int32_t highest = 0;
@@ -30,12 +32,13 @@ class IdWitness {
   IdWitness(rt::Loop& loop, const std::string& directory);
 
   [[nodiscard]] rt::Loop& loop() const { return *loop_; }
-  // At the node's start. Only with `create` does it make a file where there was none.
+  // Reads the file at the node's start. A missing file is created only if `create` is set.
   rt::Task<> load(bool create);
   rt::Task<IdsSeen> seen();
-  // A file that cannot be written is logged; the value counts until the node stops.
+  // Stores `seen` in the file. If the write fails, a warning is logged, and the value is kept in
+  // memory until the node stops.
   rt::Task<> note(IdsSeen seen);
-  // Writes the same again, if there is a file.
+  // Writes the current value to a new file. It does nothing if there is no value yet.
   rt::Task<> renew();
 
  private:

@@ -1,6 +1,7 @@
-// KnownSchemas is what a node remembers of schemas by id: parsed ones for the checks of records,
+// KnownSchemas is a node's cache of schemas by id. It holds parsed schemas for validating records,
 // and responses for clients while _schemas has no leader. An id can come to mean another schema, by
-// an import or after records were lost, so nothing is trusted for long. Any loop.
+// an import or after records were lost, so no entry is trusted for long. It may be used on any
+// loop.
 #pragma once
 
 #include <atomic>
@@ -16,9 +17,10 @@
 
 namespace moldau::broker {
 
-// A parsed schema is used for so long before the leader is asked again.
+// A parsed schema is used for this long before the leader of _schemas is asked again.
 inline constexpr base::Duration kSchemaTrustTime = std::chrono::seconds(5);
-// While no leader responds, a schema is used up to so long after the last one has confirmed it.
+// While no leader of _schemas responds, a cached schema is used for up to this long after a leader
+// last confirmed it.
 inline constexpr base::Duration kSchemaOutageTimeMax = std::chrono::minutes(10);
 
 class KnownSchemas final : public SchemaLookup {
@@ -29,14 +31,16 @@ class KnownSchemas final : public SchemaLookup {
   rt::Task<std::expected<KnownSchemaPtr, std::string>> fetch(rt::Loop* loop,
                                                              serde::SchemaName name) override;
 
-  // For a client's call of Route::kSchema without options that change the response.
+  // Serves a client's request for a schema by id (Route::kSchema), which must have no options that
+  // change the response.
   rt::Task<RegistryReply> read_by_id(ApiContext* shard, const RegistryQuestion* question);
 
   [[nodiscard]] std::size_t bytes() const { return parsed_.bytes() + responses_.bytes(); }
 
  private:
   rt::Task<> keep(rt::Loop* loop, SchemaCache* cache, CachedSchema entry);
-  // On loop 0, one at a time: the partitions of a topic all meet a new schema at once.
+  // Parses a schema and caches it. It runs on loop 0, for one schema at a time, because all
+  // partitions of a topic meet a new schema at once.
   rt::Task<std::expected<KnownSchemaPtr, std::string>> parse_and_keep(CachedSchema entry);
 
   BrokerServices* broker_;
@@ -44,7 +48,7 @@ class KnownSchemas final : public SchemaLookup {
   SchemaCache parsed_;
   SchemaCache responses_;
   rt::Mutex parsing_;
-  // Of all parsed schemas, also those that have left the cache and that a batch still holds.
+  // The memory of all parsed schemas, including evicted ones that a batch still uses.
   std::shared_ptr<std::atomic<std::size_t>> alive_bytes_;
 };
 

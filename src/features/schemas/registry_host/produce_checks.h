@@ -1,5 +1,5 @@
-// Makes the partitions of one loop refuse the records that their topic's moldau.schema.* settings
-// do not allow. Partitions of other topics get no rules, and pay nothing.
+// Makes the partitions of one loop reject the records that their topic's moldau.schema.* settings
+// do not allow. Partitions of other topics get no checks, and bear no cost.
 #pragma once
 
 #include <chrono>
@@ -11,11 +11,11 @@
 
 namespace moldau::broker {
 
-// After a question to the registry that has not helped a record, a loop waits so long with its next
-// one. That bounds what a flood of unknown ids costs the registry's leader.
+// After a schema lookup that did not find what a record needs, a loop waits this long before its
+// next lookup. That bounds the load that a flood of unknown ids puts on the registry's leader.
 inline constexpr std::chrono::milliseconds kPauseAfterFruitlessLookup{2};
 
-// `lookup` is used only while requests run.
+// Creates the feature for one loop. `lookup` is used only while requests are being served.
 [[nodiscard]] std::unique_ptr<PartitionFeature> make_produce_checks(SchemaLookup& lookup,
                                                                     rt::Loop& loop, bool has_acls);
 

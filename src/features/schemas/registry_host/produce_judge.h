@@ -1,6 +1,6 @@
-// Judges the records of one produced batch by the schemas that they name. It reads the node's cache
-// and never waits: what only the registry's leader can tell is listed as doubts. One thread at a
-// time, which may be a worker.
+// SchemaJudge validates the records of one produced batch against the schemas that they name. It
+// reads the node's cache and never waits: schemas for which the registry's leader must be asked are
+// listed as pending lookups. One thread uses it at a time, which may be a worker thread.
 #pragma once
 
 #include <cstddef>
@@ -19,18 +19,18 @@
 namespace moldau::broker {
 
 inline constexpr std::size_t kSchemasInBatchMax = 256;
-// A few milliseconds.
+// The validation steps that a batch may take on the event loop, which last a few milliseconds.
 inline constexpr serde::Steps kCheckStepsOnLoop = 100'000;
 inline constexpr serde::Steps kCheckStepsPerBatch = 32'000'000;
 inline constexpr serde::Steps kCheckStepsPerByte = 32;
 
 struct SchemaDemands {
-  std::string_view topic;  // outlives the judge
+  std::string_view topic;  // The name must outlive the SchemaJudge.
   config::SchemaDemand key = config::SchemaDemand::kNone;
   config::SchemaDemand value = config::SchemaDemand::kNone;
   config::SubjectNaming naming = config::SubjectNaming::kTopic;
-  // With ACLs: an objection quotes only schemas of the topic's own subjects, which a producer may
-  // read.
+  // True if the cluster has ACLs. An error message then quotes only schemas of the topic's own
+  // subjects, which a producer may read.
   bool discreet = false;
 };
 
@@ -38,27 +38,28 @@ class SchemaJudge {
  public:
   SchemaJudge(const SchemaDemands& demands, SchemaLookup& lookup, base::Instant now);
 
-  // As BatchCheck.
+  // Starts a pass over the batch, on the event loop or on a worker thread, as in BatchCheck.
   void begin(bool on_loop);
   [[nodiscard]] bool needs_worker() const { return on_loop_ && steps_ < 0; }
 
-  // As record::RecordCheck. A record in doubt passes.
+  // Returns why the record is invalid, or an empty view, as in record::RecordCheck. A record whose
+  // schema still needs a lookup passes for now.
   [[nodiscard]] std::string_view objection(const record::CheckedRecord& record);
-  // Tells `check` which records pass by their id alone.
+  // Tells `check` which records are valid by their schema id alone.
   void note_passing(record::RecordCheck& check) const;
 
   struct Doubt {
     serde::SchemaName name;
-    bool cached = false;  // The cache has the schema, but not in the subject that is needed.
+    bool cached = false;  // The cache has the schema, but not under the required subject.
   };
-  // In the order of the records.
+  // Returns the schemas for which the leader must be asked, in the order of the records.
   [[nodiscard]] const std::vector<Doubt>& doubts() const { return doubts_; }
-  // What the leader has said; null for a schema that does not exist.
+  // Stores the leader's response to a lookup. `known` is null if the schema does not exist.
   void learn(const serde::SchemaName& name, KnownSchemaPtr known);
-  // Takes the schema from the cache if that has it by now, and had not.
+  // Looks in the cache again for a schema that was missing, and returns true if it is there now.
   [[nodiscard]] bool recall(const serde::SchemaName& name, base::Instant now);
-  // Before the next walk. Call it when every doubt is cleared, or one schema does not exist: that
-  // refuses the batch, whatever the other doubts are.
+  // Clears the pending lookups before the next pass over the batch. Call it when all are resolved,
+  // or when one schema does not exist: that rejects the batch, whatever the other lookups yield.
   void close_doubts() { doubts_.clear(); }
 
  private:
@@ -70,11 +71,11 @@ class SchemaJudge {
   };
   struct Side {
     config::SchemaDemand demand = config::SchemaDemand::kNone;
-    std::string_view word;  // "key" or "value"
+    std::string_view word;  // It is "key" or "value", for error messages.
     std::string_view header;
-    // The id that has last passed, if the id alone decides.
+    // The last schema id that passed, if the id alone decides whether a record is valid.
     std::optional<std::int32_t> passing_id;
-    // The schema and type whose subject has last been found.
+    // The schema and the type that were last found under the required subject.
     const KnownSchema* granted = nullptr;
     std::string_view granted_type;
   };
@@ -83,7 +84,7 @@ class SchemaJudge {
   [[nodiscard]] bool judge_named(Side& side, Named& named, const serde::Framed& framed);
   [[nodiscard]] bool judge_bytes(const Side& side, const Named& named, base::Bytes payload);
   [[nodiscard]] bool misfit(const Side& side, const Named& named, const serde::Error& error);
-  // Null when the batch names too many schemas.
+  // Finds or adds the entry for `name`. Returns null if the batch names too many schemas.
   [[nodiscard]] Named* find_named(const serde::SchemaName& name);
   [[nodiscard]] std::string subject_of(const Side& side, std::string_view type) const;
   [[nodiscard]] bool may_quote(const Named& named) const;

@@ -1,8 +1,9 @@
-// RegistryLeader is the registry where _schemas is led. Its state is a replay of the committed log
-// and of nothing else, so it is the same whether this broker, a link or an older release has
-// written the records. Changes take turns: each is decided on the whole log, appended in the same
-// leader epoch, and gets its response once it is replayed. Heavy calls read the state off the loop,
-// and a replay waits for them. The partition owns it; on the partition's loop.
+// RegistryLeader runs the schema registry on the broker that leads _schemas. Its state comes only
+// from replaying the committed log, so it is the same whether this broker, a cluster link or an
+// older release wrote the records. Changes run one at a time: each is decided on the fully replayed
+// log, appended in the same leader epoch, and acknowledged once it is replayed. Heavy calls, which
+// parse schemas, read the state on a worker thread, and a replay waits for them. The partition owns
+// the RegistryLeader, which lives on the partition's loop.
 #pragma once
 
 #include <atomic>
@@ -24,17 +25,18 @@
 
 namespace moldau::broker {
 
-// Calls that parse schemas at one time. Other work needs the threads too.
+// At most this many calls parse schemas at once, because other work needs the worker threads too.
 inline constexpr std::size_t kHeavyCallsMax = 2;
 
-// What the leader shares with its node: the witness, and figures for metrics and health. Any loop.
+// The state that the registry's leader shares with its node: the file of the highest schema id, and
+// figures for metrics and health checks. It may be used on any loop.
 struct RegistryStatus {
   RegistryStatus(std::size_t limit, rt::Loop& loop0, const std::string& directory)
       : bytes_max(limit), witness(loop0, directory) {}
 
   const std::size_t bytes_max;
   IdWitness witness;
-  std::atomic<bool> loaded = false;  // the sizes count only then
+  std::atomic<bool> loaded = false;  // The sizes below are valid only while this is true.
   std::atomic<std::size_t> subjects = 0;
   std::atomic<std::size_t> versions = 0;
   std::atomic<std::size_t> bytes = 0;
@@ -48,7 +50,7 @@ class RegistryLeader final : public PartitionObserver, private RecordReplay {
   RegistryLeader(ReplicaManager& replicas, Partition& partition,
                  std::shared_ptr<RegistryStatus> status);
 
-  // The caller holds a Partition::Use.
+  // Serves one registry call. The caller must hold a Partition::Use.
   rt::Task<RegistryReply> serve(ApiContext* shard, const RegistryQuestion* question);
 
   void setup_changed() override;
@@ -57,7 +59,7 @@ class RegistryLeader final : public PartitionObserver, private RecordReplay {
   void records_lost() override { begin_term(); }
 
  private:
-  // A request's hold on the term in which it came.
+  // A request in progress, with the value that term_ had when it arrived.
   struct Visit {
     ApiContext* shard = nullptr;
     const RegistryQuestion* question = nullptr;
@@ -80,7 +82,8 @@ class RegistryLeader final : public PartitionObserver, private RecordReplay {
   rt::Task<> tell_witness(IdsSeen seen);
   rt::Task<> note_replayed_ids();
   void report();
-  // Each is a sentence, or empty.
+  // These return a sentence, or an empty string if it does not apply: why _schemas is configured
+  // wrongly, and why the registry is read-only.
   [[nodiscard]] std::string misfit() const;
   [[nodiscard]] std::string read_only() const;
   [[nodiscard]] std::string promotion() const;
@@ -94,7 +97,7 @@ class RegistryLeader final : public PartitionObserver, private RecordReplay {
   // --- registry_calls.cc: requests
   rt::Task<RegistryReply> read(Visit visit);
   rt::Task<bool> wait_for_replay(Visit visit, base::Offset end);
-  // A sentence, or empty while the ISR is large enough for a commit.
+  // Returns an error message, or an empty string while the ISR is large enough for a commit.
   [[nodiscard]] std::string lack_of_replicas() const;
   [[nodiscard]] RegistryReply not_ready(const Visit& visit) const;
   rt::Task<registry::Outcome> decide(Visit visit);
@@ -105,27 +108,32 @@ class RegistryLeader final : public PartitionObserver, private RecordReplay {
   ReplicaManager* replicas_;
   Partition* partition_;
   std::shared_ptr<RegistryStatus> status_;
-  // Counts the events after which the log is read anew.
+  // Counts the events, such as leader changes, after which the log is replayed from its start.
   std::uint64_t term_ = 0;
   std::int64_t link_step_ = 0;
   bool running_ = false;
   std::shared_ptr<registry::State> state_;
-  std::vector<registry::TextHash> learned_;  // until nobody reads the state
-  base::Offset replayed_ = base::kNoOffset;  // until the term's first replay has ended
+  // Computed hashes, which are added to state_ when no call is reading it.
+  std::vector<registry::TextHash> learned_;
+  // The offset up to which the log is replayed; kNoOffset until the first replay in term_ has
+  // ended.
+  base::Offset replayed_ = base::kNoOffset;
   std::string load_error_;
-  bool elected_uncleanly_ = false;  // until the witness has it
-  IdsSeen seen_;                    // its doubt ends when the state has reached skipped_to_
+  bool elected_uncleanly_ = false;  // An unclean election is not yet recorded in the IdWitness.
+  // The content of the IdWitness. Its `risk` is cleared when the highest replayed id has reached
+  // skipped_to_.
+  IdsSeen seen_;
   std::int32_t skipped_to_ = 0;
-  bool change_waits_ = false;  // one was asked for while may_be_behind_store()
+  bool change_waits_ = false;  // A change was requested while may_be_behind_store() was true.
   rt::Signal changed_;
   rt::Signal progress_;
   rt::Semaphore readers_;
-  rt::Turns heavy_turns_;  // ahead of readers_
+  rt::Turns heavy_turns_;  // A heavy call takes this before it acquires readers_.
   rt::Turns changing_;
-  base::PoolReserve reserve_;  // of the bytes that it stores
+  base::PoolReserve reserve_;  // Limits each user's share of the bytes that are stored.
 };
 
-// Gives the partition of _schemas its RegistryLeader.
+// Creates the feature that attaches a RegistryLeader to the partition of _schemas.
 [[nodiscard]] std::unique_ptr<PartitionFeature> make_registry_leaders(
     ReplicaManager& replicas, std::shared_ptr<RegistryStatus> status);
 

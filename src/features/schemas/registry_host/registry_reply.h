@@ -1,4 +1,5 @@
-// A call on its way to the leader of _schemas, and what comes back. Any loop.
+// A registry call on its way to the leader of _schemas, and the leader's response. The types may be
+// used on any loop.
 #pragma once
 
 #include <cstddef>
@@ -14,7 +15,8 @@
 
 namespace moldau::broker {
 
-// Of a schema that is read by id; a broker keeps them with its copy, to ask the ACLs.
+// The response for a schema that is read by id lists at most this many of its subjects. A broker
+// caches them with the schema, to check ACLs.
 inline constexpr std::size_t kRepliedSubjectsMax = 100;
 
 struct RegistryQuestion {
@@ -22,22 +24,23 @@ struct RegistryQuestion {
   std::string target;
   base::SharedBytes body;
   registry::Call call;
-  std::optional<RequestContext> caller;  // nothing: a broker, which sees all
+  // The client; nullopt for a broker's own call, which may see everything.
+  std::optional<RequestContext> caller;
 };
 
-// The numbers are sent between brokers (frozen).
+// How a call ended. The numbers are sent between brokers, and are frozen.
 enum class Fate : std::int8_t {
   kDecided = 0,
-  kNotDone = 1,        // it may be asked again
-  kUnknown = 2,        // its records may yet be committed
-  kDeniedSubject = 3,  // the caller may not see the first of `subjects`
-  kDeniedCluster = 4,  // the caller lacks Alter on the cluster
+  kNotDone = 1,        // The call had no effect, and may be retried.
+  kUnknown = 2,        // The call's records may still be committed.
+  kDeniedSubject = 3,  // The caller may not see the first of RegistryReply::subjects.
+  kDeniedCluster = 4,  // The caller lacks Alter on the cluster.
 };
 
 struct RegistryReply {
   registry::Response response;
   Fate fate = Fate::kDecided;
-  std::string change = {};  // what was committed, for the audit trail
+  std::string change = {};  // Describes the committed change for the audit trail.
   std::vector<std::string> subjects = {};
 
   [[nodiscard]] bool failed() const { return fate == Fate::kNotDone || fate == Fate::kUnknown; }
@@ -47,10 +50,12 @@ struct RegistryReply {
 [[nodiscard]] RegistryReply not_done(std::string why);
 [[nodiscard]] RegistryReply outcome_unknown(const std::string& why);
 
-// Leaves no trace of a denial.
+// Returns whether the caller has Describe on the subject's topic. A denial is neither logged nor
+// audited.
 [[nodiscard]] bool sees_subject(const ApiContext& shard, const RegistryQuestion& question,
                                 std::string_view subject);
-// The outcome as the caller may have it. Its records count only if the fate is kDecided.
+// Turns `outcome` into the response, or into an error if the ACLs deny the caller. The outcome's
+// records may be appended only if the response has CallStatus::kDecided.
 [[nodiscard]] RegistryReply reply_of(const ApiContext& shard, const RegistryQuestion& question,
                                      registry::Outcome& outcome);
 

@@ -1,5 +1,5 @@
-// RegistryRouter brings a call to the leader of _schemas, on this node or another, and asks again
-// while there is none. It creates the topic for the first change. One for each loop.
+// RegistryRouter sends a registry call to the leader of _schemas, on this node or another, and
+// retries while there is no leader. It creates the topic for the first change. Each loop has one.
 #pragma once
 
 #include <chrono>
@@ -15,7 +15,7 @@
 
 namespace moldau::broker {
 
-// Long enough for the election after a broker has died.
+// The timeout of a call, which is long enough for the election after a broker has died.
 inline constexpr base::Duration kRegistryPatience = std::chrono::seconds(10);
 inline constexpr std::int16_t kSchemasReplicasMax = 3;
 
@@ -24,10 +24,11 @@ class RegistryRouter {
   explicit RegistryRouter(ApiContext& shard)
       : shard_(&shard), heavy_turns_(shard.loop(), kForwardedMax, 2) {}
 
-  // Begins no attempt after the deadline. The fate is kUnknown if that of any attempt was, unless
-  // a later one has committed the change.
+  // Sends the call and retries it, but starts no attempt after `deadline`. The result is
+  // CallStatus::kUnknown if that of any attempt was, unless a later attempt has committed the
+  // change.
   rt::Task<RegistryReply> ask(const RegistryQuestion* question, base::Instant deadline);
-  // One attempt, and only if this node leads.
+  // Makes one attempt without forwarding, which succeeds only if this node leads _schemas.
   rt::Task<RegistryReply> ask_here(const RegistryQuestion* question);
   rt::Task<> stop();
 
@@ -41,9 +42,11 @@ class RegistryRouter {
   static constexpr std::size_t kForwardedMax = 64;
 
   ApiContext* shard_;
-  rt::Turns heavy_turns_;  // the leader serves one connection in order
+  // Queues the heavy calls, because the leader serves one connection's requests in order.
+  rt::Turns heavy_turns_;
   rt::StopSource stop_;
-  // Made at first use. Apart, so that slow calls hold up neither transactions nor reads by id.
+  // The connections for light and for heavy calls are created at first use. They are separate, so
+  // that slow calls delay neither transactions nor reads by id.
   std::unique_ptr<BrokerChannels> light_;
   std::unique_ptr<BrokerChannels> heavy_;
 };

@@ -1,5 +1,5 @@
-// SchemaCache keeps what the leader of _schemas has said about ids and GUIDs. Any thread reads it,
-// and loop 0 changes it.
+// SchemaCache keeps the responses of the leader of _schemas by schema id or GUID. Any thread may
+// read it, and only loop 0 changes it.
 #pragma once
 
 #include <array>
@@ -18,11 +18,11 @@ namespace moldau::broker {
 
 struct CachedSchema {
   serde::SchemaName name;
-  std::shared_ptr<const std::string> body;  // of the leader's response
+  std::shared_ptr<const std::string> body;  // The body of the leader's response.
   KnownSchemaPtr known;
   std::size_t bytes = 0;
   base::Instant confirmed;
-  base::Instant due;  // the leader is asked again from then on
+  base::Instant due;  // From this time on, the leader is asked again.
 };
 
 class SchemaCache {
@@ -33,12 +33,13 @@ class SchemaCache {
 
   [[nodiscard]] Entry find(const serde::SchemaName& name) const;
   [[nodiscard]] std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
-  // On loop 0. Null removes the name. The newest entry stays, however large it is.
+  // Stores `entry` under `name`, or removes the name if `entry` is null. It runs on loop 0. The
+  // newest entry is always kept, however large it is.
   rt::Task<> put(serde::SchemaName name, Entry entry);
 
  private:
-  using Entries = std::vector<Entry>;  // by name
-  // A change copies one of them.
+  using Entries = std::vector<Entry>;  // The entries are sorted by name.
+  // The entries are divided into buckets, so that a change copies only one bucket.
   struct Bucket {
     rt::Published<Entries> entries{nullptr};
   };

@@ -1,5 +1,5 @@
-// How a broker finds the schema that a record names: in the node's cache, or by asking the leader
-// of _schemas. A node has one SchemaLookup, which its loops share.
+// SchemaLookup finds the schema that a record names, in the node's cache or by asking the leader of
+// _schemas. A node has one, which its loops share.
 #pragma once
 
 #include <cstdint>
@@ -16,11 +16,12 @@
 
 namespace moldau::broker {
 
-// Immutable, so any thread may use it.
+// A parsed schema with its subjects. It is immutable, so any thread may use it.
 struct KnownSchema {
-  serde::Result<serde::SchemaPtr> schema;  // An inherited _schemas can hold one that is invalid.
-  // Sorted: those with a version of this schema that is not deleted. A subject may have been added
-  // since, so call fetch() before you refuse a record for its subject.
+  // It is an error if the schema is invalid, which a _schemas topic from another registry can hold.
+  serde::Result<serde::SchemaPtr> schema;
+  // The sorted subjects that have an undeleted version with this schema. A subject may have been
+  // added since, so call fetch() before you reject a record because of its subject.
   std::vector<std::string> subjects;
 };
 
@@ -33,13 +34,15 @@ class SchemaLookup {
   SchemaLookup& operator=(const SchemaLookup&) = delete;
   virtual ~SchemaLookup() = default;
 
-  // On any thread. Null if the schema is not cached, or if the leader has not confirmed it for some
-  // seconds. `now` is a loop's now(). Loops share the cache, so keep the result for a batch.
+  // Returns the cached schema, on any thread. Returns null if it is not cached, or if the leader
+  // has not confirmed it for some seconds. `now` is a loop's now(). All loops share the cache, so
+  // keep the result for a whole batch.
   [[nodiscard]] virtual KnownSchemaPtr cached(const serde::SchemaName& name, base::Instant now) = 0;
 
-  // Asks the leader, and fills the cache. Call it on `loop`, which may be any of the node's. Null
-  // if the registry has no such schema. The error says in a sentence why the leader has not told,
-  // and the caller may retry later. It ends within seconds, and at once when the node stops.
+  // Asks the leader for the schema, and caches it. Call it on `loop`, which may be any of the
+  // node's. Returns null if the registry has no such schema. An error says why the leader did not
+  // respond, and the caller may retry later. The call ends within seconds, and at once when the
+  // node stops.
   virtual rt::Task<std::expected<KnownSchemaPtr, std::string>> fetch(rt::Loop* loop,
                                                                      serde::SchemaName name) = 0;
 };

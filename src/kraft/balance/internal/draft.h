@@ -1,5 +1,6 @@
-// The placement while a plan changes it, with the counts that decide the next step. Brokers are
-// numbered in the order of their ids. It points into the Placement, which outlives it.
+// A Draft is the working copy of a Placement that the planner changes step by step, with the counts
+// that decide the next step. Brokers are numbered in the order of their ids. A Draft points into
+// the Placement, which must outlive it.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +14,7 @@
 
 namespace moldau::balance {
 
-using Seat = std::size_t;  // an index into Draft::nodes()
+using Seat = std::size_t;  // A broker's index in Draft::nodes().
 using Seats = std::vector<Seat>;
 inline constexpr Seat kNoSeat = std::numeric_limits<Seat>::max();
 
@@ -25,24 +26,28 @@ template <class T>
 struct Share {
   Seat seat = kNoSeat;
   int replicas = 0;
-  int leaders = 0;  // preferred leaders
+  int leaders = 0;  // The number of partitions whose preferred leader is this broker.
 };
 
 struct Node {
   const PlacementBroker* given = nullptr;
-  std::size_t rack = 0;  // 0: none
+  std::size_t rack = 0;  // The number of the broker's rack; 0 if it has none.
   std::size_t region = 0;
   bool dead = false;
-  bool takes = false;  // it is up, has an open directory, and is not excluded
+  // True if the broker can receive replicas: it is up, has a directory that accepts them, and is
+  // not excluded.
+  bool takes = false;
   Share total{};
   int incoming = 0;
   int incoming_tiered = 0;
-  // Bytes up to the limit, and up to the margin. The broker picks the directory of a new replica,
-  // so each counts against the fullest. A replica that leaves makes no room until it has left.
+  // `room` is the free bytes up to the disk limit, and `spare` those up to the margin below it. The
+  // broker picks the directory of a new replica, so each counts against its fullest disk. A
+  // departing replica frees no space until it has left.
   std::int64_t room = std::numeric_limits<std::int64_t>::max() / 2;
   std::int64_t spare = room;
   std::int64_t leaving_bytes = 0;
-  std::vector<std::int64_t> excess{};  // of each disk over the limit, once the leavers have left
+  // The bytes by which each disk exceeds the limit once the departing replicas have left.
+  std::vector<std::int64_t> excess{};
 };
 
 struct Part;
@@ -50,9 +55,12 @@ struct Part;
 struct TopicDraft {
   const TopicRules* rules = nullptr;
   bool by_region = false;
-  std::vector<Part*> parts{};        // those that evenness may move, the smallest first
-  std::vector<Share> shares{};       // sorted; only of brokers that have held a replica
-  std::vector<std::size_t> ranks{};  // by seat; empty without moldau.leader.racks
+  // The partitions that may be moved to even out counts, smallest first.
+  std::vector<Part*> parts{};
+  // The topic's counts per broker, sorted. Only brokers that have held a replica are listed.
+  std::vector<Share> shares{};
+  // Each broker's rank in moldau.leader.racks, indexed by Seat; empty without that setting.
+  std::vector<std::size_t> ranks{};
 
   [[nodiscard]] Share share(Seat seat) const;
   [[nodiscard]] std::size_t rank(Seat seat) const { return ranks.empty() ? 0 : ranks[seat]; }
@@ -67,9 +75,9 @@ struct Part {
   Reason reason = Reason::kReplicas;
 };
 
-// The other replicas of a partition that are in a broker's region and rack.
+// Counts the other replicas of a partition that are in a broker's region and in its rack.
 struct Crowd {
-  int region = 0;  // 0 unless the topic spreads over regions
+  int region = 0;  // It is 0 unless the topic is spread over regions.
   int rack = 0;
   auto operator<=>(const Crowd&) const = default;
 };
@@ -91,20 +99,20 @@ class Draft {
 
   [[nodiscard]] bool is_barred(const Part& part, Seat seat) const;
   [[nodiscard]] bool is_dead(const Part& part, Seat seat) const;
-  // The index of the disk on which the broker has the partition; -1 if there is none.
+  // Returns the index of the disk on which the broker has the partition, or -1 if there is none.
   [[nodiscard]] int disk_of(const Part& part, Seat seat) const;
-  // Whether the broker has the partition on a disk that is over the limit, as reported.
+  // Returns whether the broker has the partition on a disk whose reported usage is over the limit.
   [[nodiscard]] bool is_on_full_disk(const Part& part, Seat seat) const;
-  // Whom `seat` would meet among `seats`, without `leaving`.
+  // Counts the brokers of `seats`, other than `leaving`, that share a region or a rack with `seat`.
   [[nodiscard]] Crowd crowd(const Part& part, const Seats& seats, Seat seat, Seat leaving) const;
-  // How many racks and regions `seats` lack for a commit.
+  // Returns how many more racks and regions the brokers `seats` would need for a commit.
   [[nodiscard]] int shortfall(const Part& part, const Seats& seats) const;
 
-  // One step.
+  // Each of these three changes a partition's replica list as one step of the plan.
   void assign(Part& part, Seats next, Reason reason);
   void replace(Part& part, Seat from, Seat to, Reason reason);
   void sort_by_rank(Part& part);
-  // For the search, which checks every step.
+  // Sets a callback for every step, with which the exhaustive search test checks them.
   void watch(std::function<void(const Part&, Reason)> watcher) { watcher_ = std::move(watcher); }
 
   [[nodiscard]] int reorders() const { return reorders_; }
@@ -118,7 +126,8 @@ class Draft {
   Settings settings_;
   TopicRules no_rules_;
   std::vector<Node> nodes_;
-  std::vector<TopicDraft> topics_;  // never reallocated, like parts_
+  // Like parts_, this is never reallocated, so pointers stay valid.
+  std::vector<TopicDraft> topics_;
   std::vector<Part> parts_;
   int reorders_ = 0;
   std::function<void(const Part&, Reason)> watcher_;

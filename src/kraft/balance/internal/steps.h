@@ -1,4 +1,5 @@
-// Which steps of a rebalance are allowed, and the obstacles that name why one is not.
+// Decides which steps of a rebalance are allowed, and collects the obstacles that explain why one
+// is not. A step replaces one replica of a partition, or reorders its replicas.
 #pragma once
 
 #include <map>
@@ -8,7 +9,8 @@
 
 namespace moldau::balance {
 
-// Ordered by how near a step came: of several brokers or partitions, the nearest is reported.
+// Why a step is not allowed. Later values mean that the step came closer to being allowed. Among
+// several brokers or partitions, the closest is reported.
 enum class Cause : std::uint8_t {
   kOutage,
   kUncleanCancel,
@@ -20,7 +22,7 @@ enum class Cause : std::uint8_t {
   kCordoned,
   kFull,
   kCannotCommit,
-  kDown,  // This cause and the later ones pass by themselves.
+  kDown,  // This cause and the later ones go away by themselves.
   kMoving,
   kTierBusy,
   kBusy,
@@ -32,16 +34,17 @@ struct Hindrance {
   Seat target = kNoSeat;
 };
 
-// What keeps the partition from any step for this goal.
+// Returns what keeps the partition from taking any step for `goal`, or kNone.
 [[nodiscard]] Cause check_source(const Draft& draft, const Part& part, Reason goal);
-// What keeps `to` from taking the place of `from`.
+// Returns what keeps the broker `to` from replacing `from` as a replica, or kNone.
 [[nodiscard]] Cause check_replace(const Draft& draft, const Part& part, Seat from, Seat to,
                                   Reason goal);
 [[nodiscard]] bool may_reorder(const Draft& draft, const Part& part);
 
 class Obstacles {
  public:
-  // `holder` has the dead or crowded replica of `part`, or the full disk.
+  // Records that a step for `goal` was blocked. `holder` is the broker that has the full disk, or
+  // the replica of `part` that is dead or shares a rack.
   void note(Reason goal, Hindrance hindrance, const Part* part, Seat holder);
   void forget(Reason goal);
   [[nodiscard]] std::vector<Obstacle> list(const Draft& draft) const;
@@ -56,9 +59,9 @@ class Obstacles {
   std::map<std::pair<Reason, Cause>, Example> noted_;
 };
 
-// Goals 4 and 5.
+// Evens out the brokers' counts of replicas and preferred leaders (goals 4 and 5 in README.md).
 void even_out(Draft& draft, Obstacles& obstacles);
-// All goals.
+// Pursues all five goals in order, and returns the resulting plan.
 [[nodiscard]] Plan rebalance(Draft& draft);
 
 }  // namespace moldau::balance

@@ -1,5 +1,6 @@
-// What a broker that registers again has kept of the records that it acknowledged. Its table is
-// "a broker comes back" in docs/internals/elections.md. Pure; any loop.
+// Decides whether a broker that registers again still has the records that it acknowledged. The
+// table "a broker comes back" in docs/internals/elections.md lists the cases. The function is pure,
+// and runs on any loop.
 #pragma once
 
 #include <cstdint>
@@ -11,24 +12,30 @@ namespace moldau::controller {
 
 enum class LastRun : std::uint8_t {
   kStoppedCleanly,
-  kSyncedItsWrites,  // it crashed, and this run replays its journal
-  kUnknown,          // no syncs, no journal, or the marker of another clean stop than the last
+  kSyncedItsWrites,  // The broker crashed, and recovers its synced writes from its journal.
+  // The broker may have lost writes: it did not sync them, has no journal, or has the clean
+  // shutdown marker of another run than its last.
+  kUnknown,
 };
 
 struct Comeback {
   LastRun last_run = LastRun::kUnknown;
-  bool lacks_a_directory = false;                   // that it had registered before
-  std::vector<base::DirectoryId> rolled_back = {};  // wiped or restored, under their old ids
+  // True if a log directory that the broker had registered before is missing.
+  bool lacks_a_directory = false;
+  // The log directories that were wiped or restored from a backup, and still have their old ids.
+  std::vector<base::DirectoryId> rolled_back = {};
 };
 
 enum class Kept : std::uint8_t {
-  kAll,        // the replica stays eligible, for as long as its directory is registered
-  kMaybeLess,  // it leaves the ELR, and may lead again as the last leader
-  kUnknown,    // it leaves the ELR, and counts as lost until it has caught up
+  kAll,  // The replica has all its records, and stays eligible while its directory is registered.
+  // The replica may lack records. It leaves the ELR, but may be elected as the last known leader.
+  kMaybeLess,
+  kUnknown,  // The replica leaves the ELR, and counts as lost until it has caught up.
 };
 
-// `recorded`: the replica's directory id. `replicated`: the partition has other replicas, whose
-// logs may be newer even if they were restored too.
+// Returns how much one replica of the returning broker has kept. `recorded` is the replica's
+// directory id in the metadata. `replicated` says that the partition has other replicas, whose logs
+// may be newer even if they were restored too.
 [[nodiscard]] Kept kept_after(const Comeback& comeback, const base::DirectoryId& recorded,
                               bool replicated);
 

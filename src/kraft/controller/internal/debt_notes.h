@@ -1,4 +1,6 @@
-// Writes the notes of metadata/deletion_debts.h, in the decision that deletes.
+// Records deletions that the object store or an offline broker has yet to carry out (see
+// metadata/deletion_debts.h). The notes are added to the very records that delete a topic or turn
+// its tiered storage off.
 #pragma once
 
 #include <vector>

@@ -1,5 +1,7 @@
-// The controller's part in the chain of eras: it stores what a broker proposes, if that broker has
-// seen the newest era. Pure; any loop.
+// The controller's part in keeping eras. An era is a stretch of history in which the cluster's
+// disks were not restored or copied (docs/internals/eras.md). The controller stores the era that a
+// broker proposes, if that broker has seen the current one. The functions are pure, and run on any
+// loop.
 #pragma once
 
 #include <cstdint>
@@ -10,20 +12,27 @@
 
 namespace moldau::controller {
 
-// `change` is the content of config::kEraChangeTag.
+// Adds the records for a broker's proposal. `change` is the content of config::kEraChangeTag: the
+// era that the broker has seen, a newline, and the next era or a value for metadata::kDoubtKey.
+// Returns INVALID_UPDATE_VERSION if the broker has not seen the current era.
 [[nodiscard]] wire::ErrorCode change_era(const View& view, std::string_view change,
                                          std::vector<metadata::Record>& records);
-// A PartitionChangeRecord raises the leader epoch by one only.
+// Returns a PartitionRecord that sets the partition's leader epoch to `epoch`. A
+// PartitionChangeRecord could raise it only by one.
 [[nodiscard]] metadata::Record jump_to_epoch(const View& view, const base::TopicIdPartition& id,
                                              base::LeaderEpoch epoch);
-// A broker that has partitions and no metadata log may have given up metadata that is newer than
-// the controller's. Its logs then have leader epochs that the partitions must not get again.
+// Raises the leader epochs of all partitions on `broker` by a large amount. A broker that has
+// partitions but no metadata log may have discarded metadata that is newer than the controller's.
+// Its logs then have leader epochs that the partitions must not use again.
 void skip_leader_epochs(const View& view, base::BrokerId broker,
                         std::vector<metadata::Record>& records);
-// Before a broker's registration is replaced. Disks of release 0.7.0 have no other sign of a move.
+// Records that the cluster may run on copied disks (metadata::kOpenDoubt) if a broker registers
+// with other addresses, and the cluster may have an object store but has no era yet. Disks of
+// release 0.7.0 show no other sign of having moved. Call it before the registration is replaced.
 void doubt_new_addresses(const View& view, const wire::RegisterBrokerRecord& next,
                          std::vector<metadata::Record>& records);
-// What becomes of the era when moldau.version goes to this level.
+// Adapts the stored era when moldau.version changes to `level`. Below kTiersLevel the era is
+// deleted. A downgrade to kTiersLevel fails while the cluster may run on copied disks.
 [[nodiscard]] ApiError fit_era_to_level(const View& view, std::int16_t level,
                                         std::vector<metadata::Record>& records);
 

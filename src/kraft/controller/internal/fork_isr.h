@@ -1,5 +1,6 @@
-// The first ISR of a fork. A fork begins with committed records, so its ISR must hold them as it
-// would after a write with acks=all: every member has them, and there are enough members.
+// Chooses the first ISR of a fork, a new topic that starts with the records of another. Those
+// records count as committed, so the ISR must hold them as it would after a write with acks=all:
+// every member has them, and there are enough members.
 #pragma once
 
 #include <cstdint>
@@ -13,10 +14,13 @@ namespace moldau::controller {
 
 struct ForkEvidence {
   security::ForkTicket ticket;
-  std::vector<wire::ForkReceipt> receipts;  // a broker without one is trusted: 0.2.0 gives none
+  // The brokers' confirmations of the files that they have staged. A broker without one is trusted,
+  // because release 0.2.0 sends none.
+  std::vector<wire::ForkReceipt> receipts;
 };
 
-// Removes the replicas that may lack the staged files from each ISR. Fails when too few are left.
+// Removes from each ISR the replicas that may lack the fork's staged files. Returns an error if too
+// few replicas remain.
 [[nodiscard]] ApiError narrow_fork_isr(const View& view, const Context& context,
                                        const ForkEvidence& evidence,
                                        const metadata::Minimum& minimum,

@@ -1,4 +1,4 @@
-// Whether a broker has been drained. Pure.
+// Checks whether a broker has been drained of its replicas. The function is pure.
 #pragma once
 
 #include "base/ids.h"
@@ -6,7 +6,7 @@
 
 namespace moldau::controller {
 
-// It may walk through all partitions.
+// Returns whether any partition has a replica on `broker`. It may scan all partitions.
 [[nodiscard]] inline bool holds_a_replica(const metadata::Image& image, base::BrokerId broker) {
   for (const auto& [id, topic] : image.topics()) {
     for (const auto& [index, partition] : topic->partitions) {

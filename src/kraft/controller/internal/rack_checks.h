@@ -1,5 +1,6 @@
-// Keeps the replicas of each partition in as many racks and regions as its commits need. Brokers
-// never cap those minimums, so a partition with too few would take no records. Pure; any loop.
+// These checks keep the replicas of each partition in as many racks and regions as a commit needs
+// (moldau.min.insync.racks and moldau.min.insync.regions). Brokers never cap those minimums, so a
+// partition in too few would accept no records. The functions are pure, and run on any loop.
 #pragma once
 
 #include <span>
@@ -11,35 +12,39 @@
 
 namespace moldau::controller {
 
-// The topics, and "broker all", that store a minimum of racks or regions above 1. They are listed
-// for a message, which is empty if there is none.
+// Returns a list, for an error message, of the topics that store a minimum of racks or regions
+// above 1. It has "broker all" if the cluster's default does, and is empty if nothing does.
 [[nodiscard]] std::string holders_of_rack_rules(const metadata::Image& image);
 
-// An error when these replicas of a partition are in too few racks or regions.
+// Returns an error if these replicas of a partition are in too few racks or regions.
 [[nodiscard]] ApiError check_racks(const View& view, std::string_view topic,
                                    const metadata::Minimum& minimum,
                                    std::span<const base::BrokerId> replicas);
-// The same for new partitions. `placed` says that the controller has chosen the brokers.
+// Applies check_racks() to new partitions. `placed` says that the controller, and not the request,
+// has chosen the brokers.
 [[nodiscard]] ApiError check_new_racks(const View& view, std::string_view topic,
                                        const config::Values& settings,
                                        const std::vector<Assignment>& assignments, bool placed);
 
-// Stores the highest possible minimum on a new topic whose replication factor or residency cannot
-// meet the cluster's. A lack of brokers lowers nothing, because it may pass.
+// Stores the highest possible minimum in a new topic's `settings` if its replication factor or its
+// allowed regions (moldau.residency) cannot meet the cluster's default. A lack of brokers lowers
+// nothing, because it may be temporary.
 void cap_inherited_minimum(const View& view, std::size_t replicas, config::Values& settings);
 
-// Checks the `records` that change the settings of one resource. `accepted` has the minimums that
-// the request has changed so far, and gets these too if they are fine.
+// Checks the rack and region minimums in `records`, which change the settings of one resource.
+// `accepted` holds the minimums that the same request has changed so far, and receives these too if
+// they are valid.
 [[nodiscard]] ApiError check_changed_minimums(const View& view,
                                               const metadata::ConfigResource& resource,
                                               std::span<const metadata::Record> records,
                                               metadata::Image& accepted);
 
-// An error when the feature levels after these records do not suit the stored minimums.
+// Returns an error if the feature levels after `records` do not support the stored rack and region
+// minimums.
 [[nodiscard]] ApiError check_levels_for_racks(const View& view,
                                               std::span<const metadata::Record> records);
 
-// Why a broker must not register in that rack; empty if it may.
+// Returns why `broker` must not register with `rack`, or an empty string if it may.
 [[nodiscard]] std::string why_not_in_rack(const View& view, base::BrokerId broker,
                                           std::string_view rack);
 

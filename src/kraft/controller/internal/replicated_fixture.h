@@ -1,5 +1,5 @@
-// Five brokers and the partition t-0 on the first three, with eligible leader replicas and two in
-// sync as the minimum. Only *_test.cc files include this.
+// A test fixture with five brokers and the partition t-0 on the first three. Eligible leader
+// replicas are on, and min.insync.replicas is 2. Only *_test.cc files include this.
 #pragma once
 
 #include "controller/internal/controller_fixture.h"
@@ -41,7 +41,7 @@ class ReplicatedTest : public ControllerTest {
     for (const BrokerId broker : brokers) text += std::to_string(broker.value());
     return text;
   }
-  // "leader 1 isr 12 elr 3"
+  // Describes t-0 in the form "leader 1 isr 12 elr 3".
   std::string leaders() {
     const auto& now = partition("t", 0);
     return "leader " + std::to_string(now.leader.value()) + " isr " + digits(now.isr) + " elr " +
@@ -69,7 +69,7 @@ class ReplicatedTest : public ControllerTest {
     return serve(request).responses.at(0).error_code;
   }
 
-  // As the leader asks for it.
+  // Builds the AlterPartition request by which the leader of t-0 would ask for this ISR.
   wire::AlterPartitionRequest asking_for(std::vector<BrokerId> isr, wire::UnknownTags tags = {}) {
     const auto& now = partition("t", 0);
     wire::AlterPartitionRequest request;
@@ -94,7 +94,7 @@ class ReplicatedTest : public ControllerTest {
     run_upkeep();
   }
 
-  // The broker registers, says where its replica lies, and is unfenced.
+  // Registers the broker again, reports the directory of its replica, and has it unfenced.
   void restart(int id, const Restart& how) {
     auto request = registration(id, ++incarnations_);
     request.previous_broker_epoch = how.previous_epoch;

@@ -1,4 +1,5 @@
-// The one check of a topic that is created, altered or grown. Pure; any loop.
+// Every topic that is created, altered or given more partitions passes this one check. The
+// functions are pure, and run on any loop.
 #pragma once
 
 #include "controller/internal/view.h"
