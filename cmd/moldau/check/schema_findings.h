@@ -1,4 +1,5 @@
-// The stored schemas that a topic's rule `full` cannot check, or that clients may read differently.
+// Finds the stored schemas that cannot be checked completely on a topic whose moldau.schema.key or
+// moldau.schema.value is `full`, and those that clients may read differently.
 #pragma once
 
 #include <string>
@@ -10,11 +11,13 @@
 
 namespace moldau::cmd {
 
-// Of the subjects that the caller may see. None if the cluster has no registry.
+// Returns the findings for the subjects that the caller may see. There are none if the cluster has
+// no schema registry.
 rt::Task<schema_client::Result<survey::Findings>> schema_findings(client::Cluster* cluster,
                                                                   const survey::CheckFacts* facts);
 
-// For a command that has given the topic these settings. It writes to standard error.
+// Warns on standard error of the topic's schemas that the rule `full` cannot check completely. A
+// command calls this after it has given the topic these settings.
 rt::Task<> warn_of_unchecked_schemas(client::Cluster* cluster, std::string topic,
                                      config::Values settings);
 

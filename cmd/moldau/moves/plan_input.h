@@ -1,4 +1,4 @@
-// Reads from a running cluster what the planner needs.
+// Reads from a running cluster what the planner of partition reassignments needs.
 #pragma once
 
 #include <map>
@@ -22,7 +22,7 @@ struct PlanInput {
 // that breaks a rule.
 [[nodiscard]] rt::Task<client::ClientResult<PlanInput>> read_plan_input(client::Cluster* cluster);
 
-// What each running move waits for, such as "broker 4 to catch up".
+// Describes what each running reassignment waits for, such as "broker 4 to catch up".
 [[nodiscard]] std::map<base::TopicPartition, std::string> awaited_by_moves(
     const Placement& placement);
 

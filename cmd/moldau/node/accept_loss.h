@@ -1,4 +1,5 @@
-// moldau storage accept-loss: lets a waiting majority with restored voters elect a leader.
+// Adds the command `moldau storage accept-loss`. It lets voters that were restored from older
+// disks, and that wait for the rest of the quorum, elect a leader without the voters that are lost.
 #pragma once
 
 #include "cmd/moldau/command.h"

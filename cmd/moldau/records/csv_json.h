@@ -22,24 +22,27 @@
 namespace moldau::cmd::csv {
 
 struct Typing {
-  const serde::Schema* schema = nullptr;  // It outlives the writer. Null means plain JSON.
-  std::string message;                    // of Protobuf; empty for the first
+  const serde::Schema* schema = nullptr;  // must outlive the JsonWriter; null means plain JSON
+  std::string message;  // the name of the Protobuf message; empty for the schema's first
 };
 
 class JsonWriter {
  public:
-  // Writes an object with these members.
+  // Makes a writer that turns each row into a JSON object with these member names.
   JsonWriter(std::span<const std::string> names, Typing typing);
-  // Writes the one field by itself, or an object with that member if the schema is of objects.
+  // Makes a writer for the key column. It writes the one field as a bare value, or as an object
+  // with that one member if the schema describes objects.
   [[nodiscard]] static JsonWriter of_key(const std::string& name, Typing typing);
 
   // Fails if a JSON Schema has a column's name in another spelling. It would take the column
   // unchecked, as an additional property. Avro and Protobuf refuse an unknown name themselves.
   [[nodiscard]] std::expected<void, std::string> check_names() const;
-  // Takes a field for each name. The result is valid until the next call.
+  // Returns one row as JSON. `fields` has one field for each name. The result is valid until the
+  // next call.
   [[nodiscard]] std::expected<std::string_view, std::string> write(
       std::span<const std::string> fields);
-  // The first field like 1.234 that became a number. In many countries it means 1234.
+  // Returns the first field like 1.234 that was written as a number, or an empty string. It
+  // deserves a warning, because in many countries it means 1234.
   [[nodiscard]] const std::string& doubtful_number() const { return doubtful_number_; }
 
  private:
@@ -49,11 +52,13 @@ class JsonWriter {
     std::string name;
     std::string json_name;
     std::string cited_path;  // how the schema's errors spell a name that is no plain word
-    // What the schema took last, so that most rows need one attempt.
+    // The spellings that the schema last accepted for this column. They are tried first, so that
+    // most rows need one attempt.
     bool prefers_literal = false;
     Spelling when_empty = Spelling::kNull;
-    std::optional<bool> is_time;  // It is known once the column has had a number.
-    // Of the current row.
+    // Whether the column's type is a time; unset until the column has had a number.
+    std::optional<bool> is_time;
+    // The column's state for the row that is being written.
     Spelling spelling = Spelling::kString;
     std::optional<std::string> first_error;
   };
@@ -61,13 +66,14 @@ class JsonWriter {
   // A column's value as a reader of the record gets it.
   struct Shown {
     std::size_t column = 0;
-    std::string_view json;  // in `decoded_`
+    std::string_view json;  // points into `decoded_`
   };
 
   void compose(std::span<const std::string> fields);
   [[nodiscard]] std::expected<std::string, std::string> encode(std::span<const std::string> fields);
   [[nodiscard]] static bool respell(Column& column, std::string_view field, std::string_view error);
-  // True if the row must be encoded again.
+  // Corrects the JSON spelling of the fields that hold decimals. Returns true if the row must be
+  // encoded again.
   [[nodiscard]] std::expected<bool, std::string> respell_decimals(
       std::span<const std::string> fields, std::span<const Shown> values);
   void find_times(std::span<const std::string> fields);
@@ -77,7 +83,8 @@ class JsonWriter {
   [[nodiscard]] std::optional<std::size_t> column_shown_as(std::string_view name) const;
 
   Typing typing_;
-  // Only a query's reader knows Connect's times and decimals. Both are empty for other formats.
+  // These two decode a payload as an SQL query would, because only that reader knows Kafka
+  // Connect's times and decimals. Both are empty for formats other than Avro.
   std::unique_ptr<serde::Reading> reading_;
   serde::Reader avro_reader_;
   bool is_object_ = true;

@@ -16,18 +16,21 @@ namespace moldau::cmd::csv {
 inline constexpr std::size_t kTitleRowsMax = 20;
 
 struct Layout {
-  // What stands above the header, or above the row with the error.
+  // The size of the text above the header row, or above the row with the error.
   std::size_t bytes = 0;
   std::uint64_t lines = 0;
-  // One separator. A table of one column keeps all candidates, so that no row passes unsplit.
+  // The separator that was found. For a table of one column this holds all candidates, so that a
+  // later row with any of them is still split.
   std::string separators;
   std::string error;
 };
 
-// `text` begins with a row that is not empty. Nothing if more of the input is needed.
+// Finds the header and which of the `candidates` is the separator. `text` must begin with a row
+// that is not empty. Returns nullopt if more of the input is needed.
 [[nodiscard]] std::optional<Layout> find_layout(Text text, std::string_view candidates);
 
-// The separator that a line like "sep=;" names. The line may have its line end.
+// Returns the separator that a line like "sep=;" names, or nullopt for any other line. The line may
+// include its line end.
 [[nodiscard]] std::optional<char> declared_separator(std::string_view line);
 
 }  // namespace moldau::cmd::csv

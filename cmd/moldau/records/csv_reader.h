@@ -22,7 +22,7 @@ namespace moldau::cmd::csv {
 struct ReaderOptions {
   std::string name;  // of the input, for messages
   std::optional<std::string> key_column;
-  Typing key;  // Without a schema the key is the field's text, and no JSON.
+  Typing key;  // how keys are encoded; without a schema the key is the field's plain text, not JSON
   Typing value;
 };
 
@@ -44,10 +44,11 @@ class Reader {
   void append(std::string_view text);
   // Says that the input has ended.
   void finish() { is_complete_ = true; }
-  // Nothing if more input is needed, and at the end. The record is valid until the next call. An
-  // error begins with its place, and ends the reading.
+  // Returns the next record, which is valid until the next call. Returns nullopt if more input is
+  // needed, and at the end. An error message begins with the input's name and line, and ends the
+  // reading.
   [[nodiscard]] std::expected<std::optional<Record>, std::string> next();
-  // Each kind of warning comes once.
+  // Returns the warnings since the last call. Each kind of warning is given once per input.
   [[nodiscard]] std::vector<Warning> take_warnings() { return std::exchange(warnings_, {}); }
   // "orders.csv, line 17": where the row of the last record begins.
   [[nodiscard]] std::string place() const { return place_of(line_); }
@@ -84,25 +85,26 @@ class Reader {
 
   ReaderOptions options_;
   std::string text_;
-  std::size_t at_ = 0;  // The text before it has been read.
+  std::size_t at_ = 0;  // how many bytes of `text_` have been read
   bool is_complete_ = false;
   std::uint64_t line_ = 1;
-  std::uint64_t next_line_ = 1;  // the line at `at_`
+  std::uint64_t next_line_ = 1;  // the number of the line at `at_`
 
   std::string separators_{kSeparators};
   bool has_declared_separator_ = false;
   std::uint64_t header_line_ = 0;    // 0 until the header is found
-  std::vector<std::string> header_;  // with its empty names
-  std::vector<std::string> names_;   // without them
+  std::vector<std::string> header_;  // all column names, including empty ones
+  std::vector<std::string> names_;   // the column names that are not empty
   std::set<std::string, std::less<>> known_names_;
-  std::optional<std::size_t> key_at_;  // in `names_`
+  std::optional<std::size_t> key_at_;  // the index of the key column in `names_`
   std::optional<JsonWriter> key_writer_;
   std::optional<JsonWriter> value_writer_;
 
   Row row_;
   std::vector<std::string> fields_;  // one for each of `names_`
   std::uint64_t records_ = 0;
-  std::vector<std::string> first_fields_;  // of the first record, until the second is read
+  // The first record's fields, kept until the second record is read.
+  std::vector<std::string> first_fields_;
   std::uint64_t first_line_ = 0;
   std::set<Doubt> doubts_;
   std::vector<Warning> warnings_;

@@ -13,7 +13,7 @@ namespace moldau::cmd::csv {
 
 // Without a limit, a quote that is never closed would keep the rest of the input in memory.
 inline constexpr std::size_t kRowBytesMax = std::size_t{8} << 20;
-// As many as a spreadsheet has.
+// The limit is the number of columns that a spreadsheet has.
 inline constexpr std::size_t kColumnsMax = 16'384;
 // The separators that are recognized without a line like "sep=;".
 inline constexpr std::string_view kSeparators = ",;\t|";
@@ -27,8 +27,8 @@ struct Text {
 
 struct Row {
   std::vector<std::string> fields;  // After an error, the last one is the faulty one.
-  std::size_t bytes = 0;            // with its line end
-  std::uint64_t line_ends = 0;      // with those inside quotes
+  std::size_t bytes = 0;            // the row's size, including its line end
+  std::uint64_t line_ends = 0;      // how many line ends the row has, including those inside quotes
   bool has_stray_quote = false;     // A field holds a quote and does not begin with one.
   bool may_be_cut = false;          // Neither a line end nor a quote closes the last field.
 
@@ -45,16 +45,17 @@ enum class Split : std::uint8_t {
   kTooWide,
 };
 
-// Each of the `separators` ends a field.
+// Parses the first row of `text` into `row`. Each character of `separators` ends a field.
 [[nodiscard]] Split split_row(Text text, std::string_view separators, Row& row);
-// What is wrong with the row, and what to do. Empty if `split` is no error.
+// Returns a message that says what is wrong with the row and what to do. It is empty if `split` is
+// not an error.
 [[nodiscard]] std::string cause_of(Split split, const Row& row);
 
 [[nodiscard]] std::string_view trimmed(std::string_view text, std::string_view blanks = " \t");
 [[nodiscard]] std::string lower_case(std::string_view text);
 // Whether the field is a number, a date or a time in some country's spelling.
 [[nodiscard]] bool looks_numeric(std::string_view field);
-// For a message: in quotes, and cut if it is long.
+// Formats a field for a message: in quotes, and shortened if it is long.
 [[nodiscard]] std::string cited(std::string_view field);
 
 }  // namespace moldau::cmd::csv

@@ -1,5 +1,6 @@
-// Encodes the keys or the values of `consume --decode --json` as they were: by the version and the
-// Protobuf message that each line names, and with the schema's id where it stood.
+// Encodes again the keys or the values that `consume --decode --json` has printed, so that they are
+// as in the original records. It uses the schema version and the Protobuf message that each line
+// names, and puts the schema's id back where it was: in a header or before the payload.
 #pragma once
 
 #include <map>
@@ -18,15 +19,17 @@ class DecodedLines {
     bool keeps_header = false;
   };
 
-  // Both outlive it. `option` is "--" or "--key-".
+  // `registry` and `encoding` must outlive this object. `option` is the prefix of the flags that
+  // error messages name: "--" for values, "--key-" for keys.
   DecodedLines(schema_client::Registry& registry, const SchemaEncoding& encoding,
                std::string option)
       : registry_(&registry), encoding_(&encoding), option_(std::move(option)) {}
 
-  // Whether fetch() must come before encode().
+  // Whether the schema has to be loaded with fetch() before encode() can use it.
   [[nodiscard]] bool misses(const serde::SchemaName& name) const;
   rt::Task<schema_client::Result<void>> fetch(serde::SchemaName name);
-  // The error is a clause that follows "the value" or "the key".
+  // Encodes one key or value. `header` is the record's schema header, if it has one. The error text
+  // continues a sentence that begins with "the value" or "the key".
   [[nodiscard]] std::expected<Encoded, std::string> encode(std::string_view json,
                                                            const DecodedFrom& from,
                                                            std::optional<base::Bytes> header);
@@ -34,7 +37,7 @@ class DecodedLines {
  private:
   struct Original {
     serde::SchemaPtr schema;         // null if this registry lacks it
-    std::optional<std::int32_t> id;  // if it is a version of the subject
+    std::optional<std::int32_t> id;  // set if the schema is a version of the target subject
   };
 
   [[nodiscard]] std::expected<std::string, std::string> message_of(const DecodedFrom& from);

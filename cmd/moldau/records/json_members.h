@@ -34,7 +34,8 @@ void for_each_member(std::string_view json, Visit visit) {
   }
 }
 
-// The text of the last member with that name. Empty also if its name is written with escapes.
+// Returns the text of the last member with that name. The result is empty if there is none, or if
+// the member's name is written with escapes.
 [[nodiscard]] inline std::string_view member_text(std::string_view json, std::string_view name) {
   std::string_view found;
   for_each_member(json, [&](std::string_view own_name, std::string_view text) {

@@ -7,12 +7,12 @@
 
 namespace moldau::cmd {
 
-// `start` is the beginning of an input without a byte order mark.
+// These two guess the encoding from `start`, the beginning of an input that has no byte order mark.
 [[nodiscard]] bool looks_like_utf16(std::string_view start);
 [[nodiscard]] bool looks_like_utf32(std::string_view start);
-// Whether what was taken for one line is text with CRs in it.
+// Whether `line` is text with CRs in it, and so is really several lines that end with CR.
 [[nodiscard]] bool has_cr_line_ends(std::string_view line);
-// Whether a quotation that opens before `at` closes behind it.
+// Whether position `at` of the line lies between an opening and a closing quote.
 [[nodiscard]] bool is_inside_quotes(std::string_view line, std::size_t at);
 
 }  // namespace moldau::cmd

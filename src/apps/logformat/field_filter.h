@@ -1,6 +1,6 @@
-// The filter of `moldau logs --field` and of the console. It also keeps what each test has met, so
-// that a misspelt name or a value of another type does not pass for "no match". One thread at a
-// time.
+// The filter of `moldau logs --field` and of the console. It also remembers what each test has
+// found in the records, so that a misspelt name or a value of another type gives a warning and not
+// just "no match". One thread at a time.
 #pragma once
 
 #include <cstddef>
@@ -14,32 +14,35 @@
 
 namespace moldau::logformat {
 
-// Of several records the highest counts. The console's API has these numbers.
+// What a test has learnt about its field from the records. Over several records the highest value
+// counts. The console's API exposes these numbers.
 enum class FieldEvidence : std::uint8_t {
   kNothingSearched,
   kNoField,
-  kNoSuchValue,  // of an ambiguous test
+  kNoSuchValue,  // the field exists, but never had the value of a FieldTest::ambiguous test
   kUnderstood,
   kNotComparable,
 };
 
 struct FieldFinding {
   FieldEvidence evidence = FieldEvidence::kNothingSearched;
-  std::string warning;  // a clause, or empty
+  std::string warning;  // a sentence fragment for the user, or empty
 };
 
 class FieldFilter {
  public:
-  // A condition that must hold beside the earlier ones. The error is a clause.
+  // Parses a condition, which must hold in addition to the earlier ones. The error is a sentence
+  // fragment for the user.
   [[nodiscard]] std::expected<void, std::string> add(std::string_view text);
   [[nodiscard]] std::size_t test_count() const { return tests_.size(); }
 
-  // It also looks among the attributes of a log line, and into JSON that strings hold. In an array
-  // any element will do.
+  // Whether the record meets all conditions. A field is also looked for among the attributes of a
+  // log line, and in JSON that is nested in strings. In an array, any element may match.
   [[nodiscard]] bool passes(std::string_view json);
-  // Until then, passes() should also get the records that other filters leave out.
+  // Whether every test has met its field, so that more records cannot show a misspelt name. Until
+  // then, the caller should also give passes() the records that other filters leave out.
   [[nodiscard]] bool is_understood() const;
-  // One for each test. `noun` is what passes() was given, as "line".
+  // Returns one finding for each test. `noun` is what the warnings call a record, such as "line".
   [[nodiscard]] std::vector<FieldFinding> findings(std::string_view noun) const;
 
  private:

@@ -1,4 +1,4 @@
-// The text of a filter: tests of fields, joined by `and` and `or`.
+// Parses the text of a field filter: tests of fields, joined by `and` and `or`.
 #pragma once
 
 #include <expected>
@@ -14,7 +14,7 @@ namespace moldau::logformat {
 struct FieldTest {
   std::string name;        // see JsonField::is_named()
   std::string comparison;  // =, !=, <, <=, > or >=; empty if the field only has to be there
-  std::string wanted;      // without its quotes
+  std::string wanted;      // the value to compare with, without its quotes
   std::optional<base::Decimal> number;
   std::optional<ExactTime> time;
   // Advice if `name` may have been meant as syntax, like "not found"; else empty.
@@ -22,12 +22,12 @@ struct FieldTest {
   bool quoted = false;
   // `wanted` is taken as one value, but may have been meant as more, like "won or void".
   bool ambiguous = false;
-  bool follows_or = false;  // `and` binds more tightly
+  bool follows_or = false;  // `or` joins this test to the one before; `and` binds more tightly
 
   [[nodiscard]] bool orders() const { return comparison.find_first_of("<>") == 0; }
 };
 
-// At least one. The error is a clause.
+// Returns at least one test. The error is a sentence fragment for the user.
 [[nodiscard]] std::expected<std::vector<FieldTest>, std::string> parse_field_tests(
     std::string_view text);
 

@@ -12,16 +12,19 @@
 
 namespace moldau::logformat {
 
-// Also Infinity and inf, which lie beyond all others.
+// Parses a decimal number, or returns nullopt. It also accepts Infinity and inf, which compare
+// beyond all other numbers.
 [[nodiscard]] std::optional<base::Decimal> parse_exact_number(std::string_view text);
 
 struct ExactTime {
   std::int64_t seconds = 0;  // since 1970
-  std::string fraction;      // no zero at its end
+  std::string fraction;      // the digits after the point, without trailing zeros
 
-  // ISO 8601, from a date alone to any number of decimals. Without a zone it is UTC.
+  // Parses ISO 8601, from a date alone to a time with any number of decimals. A time without a zone
+  // is UTC.
   [[nodiscard]] static std::optional<ExactTime> parse(std::string_view text);
-  // Seconds, milliseconds, microseconds or nanoseconds, whichever give a time from 1973 to 5138.
+  // Reads a number as seconds, milliseconds, microseconds or nanoseconds since 1970, whichever
+  // gives a time from 1973 to 5138. Returns nullopt if none does.
   [[nodiscard]] static std::optional<ExactTime> since_epoch(const base::Decimal& number);
   auto operator<=>(const ExactTime&) const = default;
 };

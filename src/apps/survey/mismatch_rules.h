@@ -1,4 +1,5 @@
-// Rules of `check` about restrictions that can match nothing: metadata/mismatch.h. Pure.
+// The rules of `moldau check` that report deny ACLs, quotas and configured principals that can
+// never match a client (see metadata/mismatch.h). Pure.
 #pragma once
 
 #include "survey/check_facts.h"

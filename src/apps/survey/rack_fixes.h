@@ -1,5 +1,6 @@
-// Chooses the next step against a risk of metadata/rack_loss.h. It names a command only if the
-// verdict on the layout that the command would give is better. Pure.
+// Recommends the operator's next step against a risk of losing a rack or region (see
+// metadata/rack_loss.h). It names a command only if the layout after that command would be judged
+// safer. Pure.
 #pragma once
 
 #include <cstddef>
@@ -17,17 +18,18 @@ namespace moldau::survey {
   return kind == metadata::SiteKind::kRack ? "rack" : "region";
 }
 
-// Topics with an equal fix share one line of the verdict.
+// One recommendation. Topics with an equal fix share one line of the report.
 struct RackFix {
   std::string text;
-  std::string topic_settings = {};  // to be set on each of the topics, after the text
+  // Settings to apply to each of the topics; they are printed after `text`.
+  std::string topic_settings = {};
 
   friend auto operator<=>(const RackFix&, const RackFix&) = default;
 };
 
 class RackFixes {
  public:
-  // The arguments must outlive it.
+  // The arguments must outlive this object.
   RackFixes(metadata::SiteKind kind, const metadata::NodeRacks& racks, const CheckFacts& facts,
             const MinIsrs& min_isrs);
 
@@ -41,7 +43,7 @@ class RackFixes {
   [[nodiscard]] bool of_regions() const { return kind_ == metadata::SiteKind::kRegion; }
   [[nodiscard]] bool has_own_rule(const MinIsr& settings) const;
   [[nodiscard]] bool has_partition_in_one_site(const client::TopicInfo& topic) const;
-  // The risks of `factor` replicas that are spread as widely as the topic may be.
+  // Returns the risks that remain if `factor` replicas are spread as widely as the topic allows.
   [[nodiscard]] metadata::SiteRisks at_best(const MinIsr& settings, std::size_t factor,
                                             const metadata::Minimum& minimum) const;
   [[nodiscard]] std::string rebalance() const;
@@ -53,7 +55,8 @@ class RackFixes {
   const MinIsrs* min_isrs_;
   bool serves_rules_ = false;
   bool rule_fits_all_ = true;  // The controller would accept a minimum of 2 for all brokers.
-  std::string precondition_;   // A higher minimum stops the writes while replicas are away.
+  // What to do first, since a higher minimum stops writes while replicas are down.
+  std::string precondition_;
 };
 
 }  // namespace moldau::survey

@@ -1,4 +1,5 @@
-// Whether a cluster could lose a rack or a region, in words and with the fixes. Pure.
+// Judges whether a cluster would survive the loss of a rack or a region, and describes each risk
+// with its fix. Pure.
 #pragma once
 
 #include <optional>
@@ -10,7 +11,8 @@
 namespace moldau::survey {
 
 struct RackVerdict {
-  // Nothing with fewer than two, or if something that decides it is unknown.
+  // Each is nullopt if the cluster has fewer than two racks (or regions), or if a fact that decides
+  // the answer is unknown.
   std::optional<bool> can_lose_a_rack;
   std::optional<bool> can_lose_a_region;
   std::vector<NodeLossRisk> risks;

@@ -1,5 +1,5 @@
-// A request of this node's own making, which the controller decides as one of that principal. On
-// the shard's loop.
+// Sends the controller a request that this node has built itself. The controller authorizes it as a
+// request of the principal in `context`. Runs on the shard's loop.
 #pragma once
 
 #include <expected>
@@ -9,7 +9,8 @@
 
 namespace moldau::broker {
 
-// By default in its oldest version, which every controller knows.
+// Returns the controller's response. By default the request is sent in its oldest version, which
+// every controller knows.
 template <class Message>
 rt::Task<std::expected<ResponseOf<Message>, wire::ErrorCode>> ask_controller_as(
     ApiContext* shard, RequestContext context, Message message, base::Instant deadline,

@@ -13,7 +13,8 @@ class BrokerServices;
 
 inline constexpr base::Duration kMetadataBarrierTimeout = std::chrono::seconds(3);
 
-// True when the image has a record that was committed after the call began.
+// Returns true once this broker's metadata image has a record that was committed after the call
+// began, and false if that could not be confirmed.
 [[nodiscard]] rt::Task<bool> pass_metadata_barrier(BrokerServices* broker);
 
 }  // namespace moldau::broker

@@ -1,5 +1,5 @@
-// What a group coordinator has to know of a topic whose offsets a link copies from another cluster.
-// The feature reads it from the topic's settings. Values; any loop.
+// What a group coordinator has to know of a topic whose committed offsets a cluster link copies
+// from another cluster. The link feature derives it from the topic's settings. Values; any loop.
 #pragma once
 
 #include <cstdint>
@@ -14,9 +14,10 @@ struct CopiedTopic {
 
   Takes takes = Takes::kAnyCopy;
   bool read_only = false;
-  bool at_rest = false;    // it is a mirror, and no promotion has begun
-  bool returning = false;  // it was written here before, and is being promoted again
-  // Counts the changes of role of a topic that was written here and has become a mirror since.
+  bool at_rest = false;    // the topic is a mirror, and no promotion has begun
+  bool returning = false;  // this cluster wrote the topic before, and is promoting it again
+  // Counts the topic's changes of role. It is set only for a topic that was written here and has
+  // become a mirror since.
   std::optional<std::int64_t> step;
 };
 

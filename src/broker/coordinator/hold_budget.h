@@ -1,4 +1,5 @@
-// HoldBudget keeps the holds of commit markers to a share of the time. No clock; one owner.
+// Commit markers are held back while a consistent cut of the partitions is taken. HoldBudget limits
+// such holds to a share of the time. It reads no clock, and has one owner.
 #pragma once
 
 #include <algorithm>
@@ -9,7 +10,7 @@ namespace moldau::broker {
 
 class HoldBudget {
  public:
-  // Holds get one part of the time in `parts`, and can save up `saved_max` of it.
+  // Holds may take 1/`parts` of the time. Unused time is saved up, to at most `saved_max`.
   HoldBudget(int parts, base::Duration saved_max) : parts_(parts), saved_max_(saved_max) {}
 
   void charge(base::Instant began, base::Duration held) {

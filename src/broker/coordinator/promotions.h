@@ -11,17 +11,22 @@ namespace moldau::broker {
 
 class Promotions {
  public:
-  // Whether one of the topics is changing its writer, so that producers should wait.
+  // Whether one of the partitions' topics is changing the cluster that writes it, so that producers
+  // should wait.
   [[nodiscard]] virtual bool awaits_writer(const txn::Partitions& partitions) = 0;
-  // Whether one of its topics has got another writer while the transaction was open.
+  // Whether another cluster became the writer of one of the transaction's topics while the
+  // transaction was open.
   [[nodiscard]] virtual bool has_overtaken(const txn::Transaction& open) = 0;
-  // Nothing when the producer cannot have come from another cluster. In a switchover this also
-  // aborts the transaction that it has left open there.
+  // Looks up what the linked topics hold of a producer that this coordinator does not know. Returns
+  // nullopt if the producer cannot have come from another cluster. In a switchover this also aborts
+  // the transaction that the producer has left open there.
   virtual rt::Task<std::optional<txn::Past>> arrive(txn::Producer producer,
                                                     const txn::Request* request) = 0;
-  // Whether the id has not been used here since topics left that a switchover has brought back.
+  // Whether the transactional id was last used here before topics moved to another cluster, from
+  // which a switchover has since brought them back.
   [[nodiscard]] virtual bool has_slept(const txn::Transaction& known) = 0;
-  // Whether another instance has written those topics meanwhile.
+  // Whether another producer with this transactional id wrote those topics while the other cluster
+  // had them.
   virtual rt::Task<bool> has_successor(base::TransactionalId id) = 0;
 
  protected:

@@ -1,6 +1,6 @@
-// StoredIds knows where the log has the last record of each transactional id that has left memory.
-// In place of an id it keeps 64 bits of a hash under a secret. Among a million ids, a new one takes
-// the place of another with a chance of 1 in 10^13. A plain value; any loop.
+// StoredIds maps each transactional id that was evicted from memory to the offset of its last
+// record in the transaction log. In place of the id it keeps a keyed 64-bit hash. Among a million
+// ids, a new one collides with another with a chance of 1 in 10^13. A plain value; any loop.
 #pragma once
 
 #include <cstddef>
@@ -14,12 +14,12 @@
 
 namespace moldau::txn {
 
-// What one id takes here, with its share of a block's overhead.
+// The memory that one id takes here, including its share of a block's overhead.
 inline constexpr std::size_t kStoredIdBytes = 18;
 
 struct StoredId {
   base::Offset offset{0};
-  // What a Transaction knows beyond its record.
+  // The state of a Transaction that its log record does not hold.
   bool has_last_epoch = false;
   bool aborted_by_producer = false;
 
@@ -35,7 +35,7 @@ class StoredIds {
   void erase(const base::TransactionalId& id);
 
   [[nodiscard]] std::size_t size() const { return size_; }
-  // In ascending order.
+  // Returns the offsets of all stored ids, in ascending order.
   [[nodiscard]] std::vector<base::Offset> offsets() const;
 
  private:

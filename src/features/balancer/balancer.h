@@ -1,5 +1,5 @@
-// The feature that balances a cluster. Heartbeats drive it, so it has no task and no timer while
-// it is off. Lives on loop 0.
+// Creates the feature that balances a cluster by reassigning replicas. Broker heartbeats drive it,
+// so it has no task and no timer while it is off. Lives on loop 0.
 #pragma once
 
 #include <memory>

@@ -23,7 +23,8 @@ class Downtimes {
   using Directory = std::pair<base::BrokerId, base::DirectoryId>;
 
   void observe_brokers(const metadata::Image& image, base::Instant now);
-  // Also reads every partition, since only they name lost directories and unregistered brokers.
+  // Like observe_brokers(), but also reads every partition, since only partitions name lost
+  // directories and unregistered brokers.
   void observe_all(const metadata::Image& image, base::Instant now);
 
   [[nodiscard]] const std::map<base::BrokerId, Broker>& brokers() const { return brokers_; }

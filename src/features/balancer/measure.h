@@ -9,7 +9,7 @@
 
 namespace moldau::balancer {
 
-// Returns nothing if the broker lags behind the metadata, or a disk does not tell its space.
+// Returns nullopt if the broker lags behind the metadata, or if a disk does not report its space.
 rt::Task<std::optional<Usage>> measure_usage(broker::BrokerServices* node, UsageRequest request);
 
 }  // namespace moldau::balancer

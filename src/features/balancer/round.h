@@ -25,23 +25,26 @@ using RunningMoves = std::map<base::TopicIdPartition, metadata::Replicas>;
 struct Facts {
   metadata::Image image;
   config::Layers layers;  // the controller's file, and what the image stores for all brokers
-  Reports reports;        // the last one of each broker
-  std::set<base::BrokerId> current;  // These have reported since their last move ended.
-  Downtimes downtimes;               // It has observed all of the image.
+  Reports reports;        // the last usage report of each broker
+  // The brokers that have reported since their last reassignment ended.
+  std::set<base::BrokerId> current;
+  Downtimes downtimes;  // must have observed all of `image`
   base::Instant now;
 };
 
 struct Step {
   base::TopicPartition id;
-  std::optional<balance::BrokerIds> replicas;  // Nothing cancels the running move.
+  // The new replicas; nullopt cancels the running reassignment.
+  std::optional<balance::BrokerIds> replicas;
   balance::Reason reason = balance::Reason::kDead;
   std::string text;  // "move orders-0 from 1,2 to 1,3"
 };
 
 struct Round {
   std::vector<Step> steps;
-  RunningMoves running;        // without the steps
-  wire::BalanceStatus status;  // without its state, which depends on how the steps fare
+  RunningMoves running;  // the reassignments under way, not counting `steps`
+  // The state field is not set, since it depends on whether the steps succeed.
+  wire::BalanceStatus status;
 };
 
 [[nodiscard]] bool reports_usage(const metadata::BrokerRegistration& broker);
@@ -53,7 +56,8 @@ struct Round {
                             const metadata::Image& now);
 
 [[nodiscard]] RunningMoves running_moves(const metadata::Image& image);
-// The brokers of those moves that have ended, or have got other replicas.
+// Returns the brokers involved in those of `moves` that have ended or have got other replicas in
+// `image`.
 [[nodiscard]] std::set<base::BrokerId> brokers_of_ended(const RunningMoves& moves,
                                                         const metadata::Image& image);
 

@@ -49,7 +49,7 @@ class RoundDriver {
   std::optional<UsageRequest> request_;
   Reports reports_;
   RunningMoves running_;
-  wire::BalanceStatus status_;  // kOff until the first round has ended
+  wire::BalanceStatus status_;  // its state is kOff until the first round has ended
 };
 
 }  // namespace moldau::balancer

@@ -1,5 +1,5 @@
-// Where the own batches of a fork or a restored topic begin, and what becomes of the producers
-// before them. A value; any loop.
+// A fork or a restored topic begins with batches from another topic. ForkEpochs says at which
+// leader epoch its own batches begin, and which earlier producers may continue. A value; any loop.
 #pragma once
 
 #include "base/ids.h"
@@ -8,7 +8,8 @@ namespace moldau::logstate {
 
 struct ForkEpochs {
   base::LeaderEpoch first_own{0};  // batches of lower epochs came from another topic
-  // A restored topic takes the other one's place, so the producers from this epoch on may go on.
+  // A restored topic replaces the original, so producers that wrote in this leader epoch or later
+  // may continue. kNoLeaderEpoch means that none may.
   base::LeaderEpoch inherited = base::kNoLeaderEpoch;
 
   [[nodiscard]] bool inherits() const { return inherited != base::kNoLeaderEpoch; }

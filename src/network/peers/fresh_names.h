@@ -1,6 +1,6 @@
-// Looks the names of the nodes up before they are needed. Followers do not talk to each
-// other, so they would first ask for each other's addresses in an election, when the name server
-// may be down and the last addresses wrong. One loop.
+// Resolves the host names of the other nodes before they are needed. Followers do not talk to each
+// other, so they would first look up each other's addresses in an election, when the name server
+// may be down and the last known addresses wrong. One loop.
 #pragma once
 
 #include <functional>
@@ -20,8 +20,8 @@ struct PeerHosts {
   bool of_controller = false;
 };
 
-// Each second one voter's name, or three on a controller, and one further broker's. The names take
-// turns, so a node's lookups do not grow with the cluster.
+// Runs until the token stops. Each second it resolves the name of one voter (three on a controller)
+// and of one other broker. The names take turns, so a node's lookups do not grow with the cluster.
 [[nodiscard]] rt::Task<> keep_names_fresh(rt::Loop* loop, rt::NameCache* names,
                                           std::function<PeerHosts()> hosts, rt::StopToken token);
 

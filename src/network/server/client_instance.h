@@ -13,14 +13,15 @@ namespace moldau::broker {
 inline constexpr std::size_t kSoftwareTextBytesMax = 100;
 
 struct ClientInstance {
-  // From its last ApiVersions request, cut to kSoftwareTextBytesMax.
+  // The client's software as its last ApiVersions request named it, truncated to
+  // kSoftwareTextBytesMax.
   std::string software_name;
   std::string software_version;
-  // It is librdkafka 2.10 or later, which ends its use of a broker as soon as one Metadata response
-  // lacks it.
+  // Whether the client is librdkafka 2.10 or later, which stops using a broker as soon as one
+  // Metadata response omits that broker.
   bool drops_unlisted_brokers = false;
 
-  // Of the last PushTelemetry request that was taken.
+  // The terminating flag and the time of the last PushTelemetry request that was accepted.
   bool terminated = false;
   std::optional<base::Instant> pushed_at;
 };

@@ -19,19 +19,20 @@ struct KerberosExchange {
 };
 
 struct TicketRefusal {
-  std::string cause;         // a clause for the client and the log
-  std::string detail;        // for the log alone: it tells what the keytab holds
+  std::string cause;         // a sentence fragment for the client and the log
+  std::string detail;        // for the log alone, because it reveals what the keytab holds
   bool unavailable = false;  // the client should try again
 };
 
 class ListenerKeytab {
  public:
-  // The keys of `before`, which may be null, serve until the new file has been read.
+  // `before` is the keytab that this one replaces, or null. Its keys are used until the new file
+  // has been read.
   ListenerKeytab(const std::string& listener, KeytabSettings settings,
                  const ListenerKeytab* before);
 
   [[nodiscard]] const KeytabSettings& settings() const { return settings_; }
-  // The user that these rules make of the listener's own principal.
+  // Returns the user name to which these rules map the listener's own Kerberos principal.
   [[nodiscard]] std::expected<std::string, std::string> own_user(
       const security::KerberosRules& rules) const;
   rt::Task<std::expected<void, std::string>> load(rt::Loop* loop, rt::StopToken token) const;

@@ -1,5 +1,6 @@
-// What the AnswerBudget knows of one connection. A Recipient that takes large responses promptly
-// may pass slow ones in the line for memory. The loop of the connection.
+// What the AnswerBudget, which limits the memory of unsent responses, knows of one connection. A
+// Recipient that reads large responses promptly may overtake slow ones in the queue for memory.
+// Used on the loop of the connection.
 #pragma once
 
 #include <cstdint>
@@ -11,8 +12,9 @@ namespace moldau::broker {
 struct Recipient {
   enum class Pace : std::uint8_t { kUnknown, kPrompt, kSlow };
 
-  Pace pace = Pace::kUnknown;  // with its last large response
-  // It has passed the line for so many bytes. The owner keeps the charge until they are sent.
+  Pace pace = Pace::kUnknown;  // how fast the client read its last large response
+  // The bytes for which this connection has been allowed to overtake the queue. The owner keeps
+  // this charge until the bytes are sent.
   Allowance::Charge pass;
 };
 

@@ -1,6 +1,7 @@
-// ResponseWeight is what a response counts in the AnswerBudget. Records that go from the page cache
-// to a socket take none of the node's memory, so most of them count an eighth: a consumer gets the
-// large responses that it asks for, and one that does not read still meets a limit.
+// ResponseWeight computes how many bytes a response counts in the AnswerBudget, which limits the
+// memory of unsent responses. Records that go from the page cache to a socket take none of the
+// node's memory, so most of them count an eighth. A consumer thus gets the large responses that it
+// asks for, and one that does not read still meets a limit.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +14,8 @@ namespace moldau::broker {
 
 class ResponseWeight {
  public:
-  // Without `sends_files` every byte counts.
+  // `sends_files` says that the connection sends straight from the page cache. Without it, every
+  // byte counts in full.
   explicit ResponseWeight(bool sends_files) : sends_files_(sends_files) {}
 
   void add(const base::ByteChain& bytes) {
@@ -24,14 +26,15 @@ class ResponseWeight {
     }
   }
   [[nodiscard]] std::size_t bytes() const {
-    // So a large response never takes the reserve of the small ones.
+    // The first bytes count in full, so a large response never takes the reserve of the small ones.
     const std::size_t in_full = std::min(mapped_, AnswerBudget::kFetchBytesMin);
     return copied_ + std::max(of_mappings_, in_full + (mapped_ - in_full) / kMappedPart);
   }
 
  private:
   static constexpr std::size_t kMappedPart = 8;
-  // What a mapping counts at least. It keeps a file open, and Linux gives a process 65,530 of them.
+  // The least that one file mapping counts. It keeps a file open, and Linux gives a process only
+  // 65,530 mappings.
   static constexpr std::size_t kMappingBytes = std::size_t{64} << 10;
   static_assert(AnswerBudget::kFetchBytesMin > AnswerBudget::kSmallBytes);
 

@@ -1,6 +1,6 @@
 // A Seat is what one connection, or one stream of a tunnel, takes of the limits on connections.
-// Until it is given to a principal or a node it is a stranger's, who may have to make way. One
-// loop.
+// Until a login gives the seat to a principal or a node, the connection is a "stranger", and may be
+// closed to make room for others. One loop.
 #pragma once
 
 #include <atomic>
@@ -17,25 +17,25 @@
 
 namespace moldau::broker {
 
-// As Admissions says it.
+// The value of a limit that is not set. Admissions uses the same value.
 inline constexpr std::size_t kNoSeatLimit = std::numeric_limits<std::int32_t>::max();
 
-// One limit. Any loop.
+// The usage of one limit on connections. Any loop.
 struct SeatPool {
   std::atomic<std::size_t> taken = 0;
-  std::atomic<std::size_t> owned = 0;  // of these
+  std::atomic<std::size_t> owned = 0;  // the part of `taken` that belongs to principals or nodes
   base::PoolReserve reserve;
 };
 
 class Seat;
-// Those in one pool on one loop, by address, the oldest first.
+// The seats of one pool on one loop that have not logged in yet, by client address, oldest first.
 struct Strangers {
   std::map<std::string, std::list<Seat*>> by_address;
   std::size_t count = 0;
 };
 using StrangersByPool = std::map<const SeatPool*, Strangers>;
 
-// So many may log in on a loop at a time, however full a pool is.
+// This many connections may be logging in on a loop at a time, however full a pool is.
 inline constexpr std::size_t kStrangersSpared = 8;
 
 class Seat {
@@ -45,25 +45,28 @@ class Seat {
   Seat& operator=(const Seat&) = delete;
   ~Seat();
 
-  // For a limit that somebody else enforces.
+  // Counts the seat in a pool without checking `max`, for a limit that other code enforces.
   void count_in(SeatPool& pool, std::size_t max);
-  // `extra` seats may lie beyond `max`, but no principal gets them.
+  // Takes `units` of the pool, or returns false if it is full. `extra` more seats may be taken
+  // beyond `max`, but give_to() gives those to no principal.
   [[nodiscard]] bool try_take(SeatPool& pool, std::size_t units, std::size_t max,
                               std::size_t extra);
-  // After those. Where strangers have nearly filled a pool, the address with most of them loses
-  // one.
+  // Registers the seat as a stranger; call it after count_in() and try_take(). If strangers have
+  // nearly filled a pool, the address that has most of them loses its oldest seat.
   void await_login(StrangersByPool& strangers, const std::string& address, std::size_t loops);
-  // Stops when the seat is lost that way.
+  // Returns a token that stops when another connection's await_login() evicts this seat.
   [[nodiscard]] rt::StopToken lost() { return rt::StopToken(lost_); }
 
-  // False when the owner has its share of a pool.
+  // Assigns the seat to the principal that has logged in. Returns false if that principal already
+  // has its share of a pool, or if the seat is only for nodes.
   [[nodiscard]] bool give_to(base::PoolOwner owner);
-  // After that has failed, for the pool that had no room.
+  // Counts a rejected client for the pool that had no room. Call it after give_to() has failed.
   void note_refusal(base::Instant now) const;
   void give_to_node();
 
   bool only_for_nodes = false;
-  bool exempt = false;  // the login of a node gets it, whatever the client id
+  // A node's login gets the seat whatever its client id: see Admission::exempt.
+  bool exempt = false;
 
  private:
   struct Part {
@@ -71,7 +74,7 @@ class Seat {
     std::size_t units;
     std::size_t max;
     bool owned = false;
-    Strangers* strangers = nullptr;  // while it is among them
+    Strangers* strangers = nullptr;  // null unless the seat is waiting for its login
     decltype(Strangers::by_address)::iterator address{};
     std::list<Seat*>::iterator place{};
   };

@@ -1,6 +1,7 @@
-// BlockPool keeps the blocks of reused_memory.h that one loop has given back, in a list for each
-// size. It follows its loop from thread to thread. The heap's caches belong to threads, so they
-// pass each block that a visitor frees through their common lists. One thread at a time.
+// BlockPool keeps the blocks of reused_memory.h that one loop has freed, in a list for each size.
+// The pool follows its loop from thread to thread, since another thread may run the loop for a
+// while (see io's Visitor). The heap's own caches belong to threads, so each block that such a
+// thread frees would pass through the heap's shared lists. One thread at a time.
 #pragma once
 
 #include <array>
@@ -11,7 +12,8 @@ namespace moldau::base {
 class BlockPool {
  public:
   static constexpr std::size_t kSizeStep = 16;
-  // Larger blocks go straight to the heap. So do all under a sanitizer, which has to see each end.
+  // Larger blocks go straight to the heap. Under a sanitizer all blocks do, because it has to see
+  // each one being freed.
 #if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
   static constexpr std::size_t kBlockBytesMax = 0;
 #else
@@ -24,10 +26,11 @@ class BlockPool {
   BlockPool& operator=(const BlockPool&) = delete;
   ~BlockPool() { clear(); }
 
-  // The calling thread uses this pool from here on, or the heap with null.
+  // Makes the calling thread allocate from `pool` from here on, or from the heap if it is null.
   static void use(BlockPool* pool);
 
-  // A pool that would keep more frees all, so that sizes which nobody needs cannot fill it.
+  // Sets how many bytes the pool may keep. A pool that would exceed this frees all its blocks, so
+  // that sizes which nobody needs cannot fill it.
   void set_limit(std::size_t bytes) { kept_bytes_max_ = bytes; }
   [[nodiscard]] std::size_t kept_bytes() const { return kept_bytes_; }
   void clear();
@@ -38,7 +41,7 @@ class BlockPool {
 
   std::size_t kept_bytes_ = 0;
   std::size_t kept_bytes_max_ = kKeptBytesMax;
-  // A kept block begins with the address of the next one.
+  // The head of the free list for each size. A free block begins with the address of the next one.
   std::array<void*, kBlockBytesMax / kSizeStep> first_{};
 };
 

@@ -1,4 +1,5 @@
-// Bytes that are written as two hexadecimal digits: in a row, or after a percent sign in a URL.
+// Decodes bytes that are written as two hexadecimal digits: in a row, or after a percent sign in a
+// URL.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +15,7 @@ enum class Plus : std::uint8_t { kStays, kIsSpace };
 
 struct PercentDecoded {
   std::string text;         // A percent sign without two digits stands for itself.
-  bool well_formed = true;  // There was no such sign.
+  bool well_formed = true;  // False if a percent sign lacked its two digits.
 };
 
 [[nodiscard]] PercentDecoded percent_decode(std::string_view text, Plus plus = Plus::kStays);

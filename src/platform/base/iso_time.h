@@ -8,7 +8,8 @@
 namespace moldau::base {
 
 struct IsoTime {
-  // What a caller accepts beside 2026-01-31T12:00:00Z, with any fraction and a zone like +01:00.
+  // Flags for the spellings that of() accepts in addition to 2026-01-31T12:00:00Z. Any fraction of
+  // a second and a zone like +01:00 are always accepted.
   enum Form : unsigned {
     kNoSeconds = 1U << 0,  // also a bare date
     kNoMinutes = 1U << 1,
@@ -21,14 +22,14 @@ struct IsoTime {
   };
 
   std::int64_t seconds = 0;   // since 1970
-  std::string_view fraction;  // its digits, without zeros at the end
-  std::string_view day;       // as it is written
-  bool has_time = false;      // a bare date is its midnight
-  bool shifted = false;       // from UTC, which is also the zone of a time that names none
+  std::string_view fraction;  // the digits after the point, without trailing zeros
+  std::string_view day;       // the date part of the text
+  bool has_time = false;      // false for a bare date, which means its midnight
+  bool shifted = false;       // the zone differs from UTC; a time without a zone is in UTC
   bool has_zone = false;
 
   [[nodiscard]] static std::optional<IsoTime> of(std::string_view text, unsigned forms);
-  // The first so many digits of the fraction: microseconds for 6.
+  // Returns the first `places` digits of the fraction as an integer: microseconds for 6.
   [[nodiscard]] std::int64_t ticks(std::size_t places) const;
 };
 

@@ -1,5 +1,5 @@
-// Tells before a text of JSON is parsed how many values it has. Two bytes of text can be a value,
-// which takes far more in a document. Any thread.
+// Counts the values in a JSON text before it is parsed. Two bytes of text can be a value, which
+// takes far more memory in a parsed document. Any thread.
 #pragma once
 
 #include <cstddef>

@@ -9,11 +9,13 @@
 namespace moldau::base {
 
 struct KerberosIdentity {
-  std::string principal;  // may be empty with a cache, which names one
-  // The cache is asked first. An empty name means the default of the machine.
+  std::string principal;  // may be empty if there is a cache, which names a principal
+  // The credential cache and the keytab file; the cache is tried first. An empty name means the
+  // machine's default, and nullopt means that this source is not used.
   std::optional<std::string> cache;
   std::optional<std::string> keytab;
-  // A keytab that a user has sent, in place of both: nothing of this machine may stand in for it.
+  // The bytes of a keytab that a user has sent. It replaces both `cache` and `keytab`: no
+  // credential of this machine may be used in its place.
   Secret keytab_content;
 };
 

@@ -1,5 +1,5 @@
-// LimitUse is what the code that enforces a limit reports of it, for the metrics and the node's
-// problems. Refusals is where that code notes each client that it turns away.
+// LimitUse is what the code that enforces a limit reports about it, for the metrics and the node's
+// health reports. Refusals is where that code counts each client that it rejects.
 #pragma once
 
 #include <atomic>
@@ -12,14 +12,14 @@
 namespace moldau::base {
 
 struct LimitUse {
-  std::string_view name;  // a literal: the key that sets the limit, if there is one
-  std::size_t used = 0;   // without what would make way for a new client
+  std::string_view name;  // a string literal: the setting of the limit, if there is one
+  std::size_t used = 0;   // not counting what would be evicted for a new client
   std::size_t max = 0;    // the level of `used` at which a client is first refused
   std::uint64_t refusals = 0;
-  Instant last_refusal{};  // only with refusals
+  Instant last_refusal{};  // valid only if `refusals` is not 0
 };
 
-// Any thread.
+// Counts the clients that one limit has rejected. Any thread.
 class Refusals {
  public:
   void note(Instant now) {

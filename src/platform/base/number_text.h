@@ -12,7 +12,8 @@
 
 namespace moldau::base {
 
-// Takes the integer off the front of the text. The text stays if none is there, or it is too large.
+// Removes the integer from the front of the text and returns it. If there is none, or it is too
+// large, returns nullopt and leaves the text unchanged.
 template <std::integral Integer = std::int64_t, int kRadix = 10>
 [[nodiscard]] std::optional<Integer> take_integer(std::string_view& text) {
   Integer number = 0;

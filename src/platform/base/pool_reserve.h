@@ -1,7 +1,8 @@
-// PoolReserve keeps one principal from taking all of a pool. The last eighth is the reserve, and a
-// principal may hold as much of it as it leaves free: the first gets 15/16 of the pool, the next
-// half of the rest, and so on. Nothing is counted below the reserve. It also serves stored state,
-// which names no owner when it expires. Any thread.
+// PoolReserve keeps one principal from taking all of a pool, which is any limited resource that
+// clients share. The last eighth is the reserve, and a principal may hold as much of the reserve as
+// it leaves free: the first gets 15/16 of the pool, the next half of the rest, and so on. Owners
+// are not tracked while usage stays below the reserve. PoolReserve also works for stored state,
+// whose owner is unknown when it expires. Any thread.
 #pragma once
 
 #include <algorithm>
@@ -15,7 +16,7 @@
 
 namespace moldau::base {
 
-// In any unit.
+// How much of a pool is used, and its limit, in any unit.
 struct PoolLevel {
   std::size_t used = 0;
   std::size_t max = 0;
@@ -29,21 +30,26 @@ struct PoolLevel {
 class PoolReserve {
  public:
   [[nodiscard]] bool try_take(PoolOwner owner, std::size_t amount, PoolLevel level);
-  // Also adds the amount to `used`, which other threads take from at the same time.
+  // Like the overload above, but also adds the amount to `used`, which other threads change
+  // concurrently.
   [[nodiscard]] bool try_take(PoolOwner owner, std::size_t amount, std::atomic<std::size_t>& used,
                               std::size_t max);
 
-  // For a caller who learns the amount only afterwards. What it lets an owner take beyond its room
-  // does not lessen the room of others, so the pool may then exceed its limit by the reserve.
+  // room() and took() replace try_take() for a caller that learns the amount only afterwards. What
+  // an owner takes beyond its room this way does not lessen the room of others, so the pool may
+  // then exceed its limit by the reserve.
   [[nodiscard]] std::size_t room(PoolOwner owner, PoolLevel level);
   void took(PoolOwner owner, std::size_t amount, PoolLevel before);
-  // Before the level falls, wherever the owner is known. Otherwise the reserve has to guess.
+  // Credits an amount to its owner. Call it before the pool's usage falls, wherever the owner is
+  // known. Otherwise the reserve has to guess whose amount was returned.
   void gave_back(PoolOwner owner, std::size_t amount);
 
-  // A client is turned away. A failed take does not tell: its caller may still make room.
+  // Counts a rejected client. A failed try_take() does not count one by itself, because its caller
+  // may still make room.
   void note_refusal(Instant now) { refusals_.note(now); }
-  // `level` is what a take would pass. Once a principal has asked, the reported limit is what one
-  // principal gets of it.
+  // Reports the pool's usage for the metrics. `level` is what the caller would pass to try_take().
+  // Once any principal has used the pool, the reported limit is the part that one principal can
+  // get.
   [[nodiscard]] LimitUse use(std::string_view name, PoolLevel level) const;
 
  private:
@@ -57,12 +63,13 @@ class PoolReserve {
 
   Refusals refusals_;
   std::atomic<bool> has_owners_ = false;
-  std::atomic<bool> entered_ = false;  // while false, the members below are empty
+  // Usage has reached the reserve; while false, the members below are empty.
+  std::atomic<bool> entered_ = false;
   std::atomic_flag busy_;
-  std::map<PoolOwner, std::size_t> held_;    // of the reserve; never 0
+  std::map<PoolOwner, std::size_t> held_;    // how much of the reserve each owner holds; never 0
   std::map<PoolOwner, std::size_t> beyond_;  // taken beyond the owner's room; never 0
   std::size_t all_beyond_ = 0;
-  std::size_t unowned_ = 0;  // what the level has risen by without a take, as by nodes
+  std::size_t unowned_ = 0;  // the growth of usage that no owner took here, such as that by nodes
   std::size_t last_used_ = 0;
 };
 

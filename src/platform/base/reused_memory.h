@@ -9,13 +9,13 @@
 
 namespace moldau::base {
 
-// Not inline: a coroutine may continue on another thread, while the compiler keeps the address of
-// a thread's variable.
+// Allocates a block. It is not inline, because a coroutine may continue on another thread while the
+// compiler keeps the address of a thread-local variable.
 [[nodiscard, gnu::malloc, gnu::returns_nonnull]] void* take_reused(std::size_t bytes);
-// `bytes` is what take_reused() was asked for.
+// Frees a block. `bytes` must be the size that take_reused() was asked for.
 void give_back_reused(void* block, std::size_t bytes) noexcept;
 
-// The base of a coroutine's promise.
+// A base class for a coroutine's promise, which makes the coroutine's frame use this memory.
 struct ReusedFrame {
   static void* operator new(std::size_t bytes) { return take_reused(bytes); }
   static void operator delete(void* frame, std::size_t bytes) noexcept {

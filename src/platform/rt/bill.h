@@ -1,6 +1,6 @@
-// A Bill says for whom a task works, and adds up the time that workers spend on it. A task hands
-// its bill on to all that it awaits, also on other loops. A spawned task has none, since it may
-// outlive the request: give it one with billed_to().
+// A Bill says for which principal a task works, and adds up the time that worker threads spend on
+// the task. A task passes its bill on to all tasks that it awaits, also on other loops. A spawned
+// task has no bill, since it may outlive the request: give it one with billed_to().
 #pragma once
 
 #include <atomic>
@@ -15,9 +15,9 @@ class Bill {
  public:
   explicit Bill(base::PoolOwner of = base::PoolOwner::kNobody) : owner(of) {}
 
-  // Any thread.
+  // Adds time that a worker has spent. Any thread.
   void add(base::Duration time) { spent_.fetch_add(time.count(), std::memory_order_relaxed); }
-  // What was added since the last call.
+  // Returns the time that was added since the last call.
   [[nodiscard]] base::Duration settle() { return base::Duration(spent_.exchange(0)); }
 
   base::PoolOwner owner;
@@ -30,7 +30,8 @@ class Bill {
   return bill == nullptr ? base::PoolOwner::kNobody : bill->owner;
 }
 
-// As the parameter of await_suspend(): the coroutine that awaits, and its bill if it has one.
+// A parameter type for await_suspend(). It holds the awaiting coroutine, and its bill if it has
+// one.
 struct Awaiting {
   template <class Promise>
   Awaiting(std::coroutine_handle<Promise> coroutine) noexcept : handle(coroutine) {
@@ -41,7 +42,8 @@ struct Awaiting {
   Bill* bill = nullptr;
 };
 
-// Bill* bill = co_await CurrentBill(); null without one. It does not wait.
+// `Bill* bill = co_await CurrentBill();` yields the running task's bill, or null if it has none. It
+// does not wait.
 class CurrentBill {
  public:
   [[nodiscard]] bool await_ready() const noexcept { return false; }

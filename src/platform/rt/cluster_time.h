@@ -1,6 +1,7 @@
-// ClusterTime is what a node knows of its cluster's time: that it lies between two clocks, which
-// are one when most nodes agree. It ties them to the monotonic clock, so a wall clock that leaps is
-// found out at the next look, and no message has to come first. Plain values; any loop.
+// ClusterTime is what a node knows of the cluster's time, the time that most nodes' clocks agree
+// on: a lower and an upper bound, which are equal when most nodes agree. The bounds advance with
+// the monotonic clock, so a jump of the wall clock is detected at the next reading, without waiting
+// for a message. Plain values; any loop.
 #pragma once
 
 #include <algorithm>
@@ -20,17 +21,19 @@ struct Clocks {
   base::Timestamp wall{0};
 };
 
-// A time that the monotonic clock carries forward.
+// A wall-clock time that was known at one instant, and advances with the monotonic clock from
+// there.
 class CarriedTime {
  public:
-  // Whatever the machine's wall clock shows.
+  // Returns a CarriedTime that always shows this machine's wall clock.
   [[nodiscard]] static constexpr CarriedTime own() { return CarriedTime(kOwn); }
-  // Always 0, by which nothing is old.
+  // Returns a CarriedTime that always shows 0, so that nothing expires by it.
   [[nodiscard]] static constexpr CarriedTime none() { return CarriedTime(kNone); }
   CarriedTime(base::Timestamp time, base::Instant at)
       : at_zero_ms_(time.value() - milliseconds_of(at)) {}
 
-  // A wall clock that is near is preferred, because it does not step with each verdict.
+  // Returns the time now. The machine's wall clock is preferred if it is within kClockErrorMax,
+  // because it does not jump each time the controller reports the cluster's time.
   [[nodiscard]] base::Timestamp at(Clocks clocks) const {
     if (at_zero_ms_ == kOwn) return clocks.wall;
     if (at_zero_ms_ == kNone) return base::Timestamp(0);
@@ -50,18 +53,21 @@ class CarriedTime {
     return at.since_start / std::chrono::milliseconds(1);
   }
 
-  std::int64_t at_zero_ms_;  // one word, so that a loop can hold it in an atomic
+  // The time at monotonic instant 0, or kOwn or kNone. It is one word, so that a loop can hold it
+  // in an atomic.
+  std::int64_t at_zero_ms_;
 };
 
-// The time at one moment, in ascending order. All four are equal in a healthy cluster.
+// Four estimates of the current time, in ascending order. All are equal in a healthy cluster.
 struct TimeBounds {
-  base::Timestamp earliest{0};  // what is old by it expires
+  base::Timestamp earliest{0};  // use this to decide that something has expired
   base::Timestamp likely{0};    // the machine's clock, unless that is known to be wrong
-  // For what expires later. It is not `latest`, by which one clock would hold up expiry for years.
+  // Use this to timestamp something that expires later. It is not `latest`, with which one wrong
+  // clock could delay expiry for years.
   base::Timestamp stamp{0};
-  base::Timestamp latest{0};  // what is beyond it lies in the future
+  base::Timestamp latest{0};  // a timestamp above this certainly lies in the future
 
-  // False while nothing vouches for any clock. Nothing is old then, and `stamp` may be far behind.
+  // False while no clock has been confirmed. Nothing expires then, and `stamp` may be far behind.
   [[nodiscard]] bool is_known() const { return earliest > base::Timestamp(0); }
 };
 
@@ -69,7 +75,8 @@ struct ClusterTime {
   CarriedTime low;
   CarriedTime high;
 
-  // Nobody judges this machine's clock, so it is right: a client, or the only node.
+  // Trusts this machine's clock. It is for a process whose clock nobody checks: a client, or the
+  // only node.
   [[nodiscard]] static constexpr ClusterTime own() {
     return {.low = CarriedTime::own(), .high = CarriedTime::own()};
   }

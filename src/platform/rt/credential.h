@@ -1,9 +1,10 @@
-// Credential<T> holds one credential of a process: certificates, a token, a password, a key. It
-// reads its source again, keeps the last valid value, pauses after a failure, and reports its end.
-// A handle: copies share the value. Any loop; one read at a time.
+// Credential<T> holds one credential of a process: certificates, a token, a password or a key. It
+// rereads its source, keeps the last valid value, backs off after a failure, and reports when the
+// value expires. It is a handle, so copies share the value. Any loop; one read runs at a time.
 //
-// Its first use enters it in that loop's list. In a node or an edge, keep_credentials() finds it
-// there and renews it in the background. In a command, the caller that finds it due renews it.
+// The first use registers a credential in that loop's list. In a node or an edge,
+// keep_credentials() finds it there and renews it in the background. In a command-line tool, the
+// caller that finds it due renews it.
 #pragma once
 
 #include <atomic>
@@ -24,13 +25,14 @@
 
 namespace moldau::rt {
 
-// Strangers can cause a refresh(), so the source gets at most one in this time.
+// Unauthenticated clients can cause a refresh(), so the source gets at most one in this time.
 inline constexpr base::Duration kRefreshPauseMin = std::chrono::seconds(5);
 
 struct CredentialTerms {
   std::string holder;  // "listener CLIENTS", "link from-main"
   std::string kind;    // "token", "signing keys"
-  // After failures the pause doubles. Without a valid value it grows only to a second.
+  // The backoff after a failed read doubles from `pause_min` to `pause_max`. While there is no
+  // valid value, it grows only to a second.
   base::Duration pause_min = std::chrono::seconds(1);
   base::Duration pause_max = std::chrono::seconds(10);
 };
@@ -39,16 +41,17 @@ struct CredentialTerms {
 template <class T>
 struct Lease {
   std::shared_ptr<const T> value;
-  // Until the next read. Zero: for each use, or each second in the background. Nothing: never.
+  // The time until the next read. Zero means at each use, or each second in the background. nullopt
+  // means never.
   std::optional<base::Duration> fresh_for = std::nullopt;
   base::Timestamp ends = base::kNoTimestamp;
-  std::string ending = {};  // the part that ends then, if there are several
+  std::string ending = {};  // which part expires at `ends`, if the value has several
 };
-// The error is a clause without a secret.
+// The result of one read. The error is a sentence fragment that contains no secret.
 template <class T>
 using Leased = std::expected<Lease<T>, std::string>;
 
-// The part of Credential<T> that needs no T. Its methods are described there.
+// The part of Credential<T> that does not depend on T. Credential<T> describes the methods.
 class CredentialCell : public std::enable_shared_from_this<CredentialCell> {
  public:
   struct Reader {
@@ -77,13 +80,13 @@ class CredentialCell : public std::enable_shared_from_this<CredentialCell> {
  private:
   struct State {
     Lease<void> lease;
-    std::string failure = {};  // of the last read
+    std::string failure = {};  // why the last read failed; empty if it succeeded
     base::Instant read_at = {};
     base::Duration pause{0};
   };
 
   void enrol(Loop& loop);
-  // False when another read is under way.
+  // Reads the source once. Returns false, without reading, if another read is under way.
   Task<bool> read(Loop* loop, StopToken token);
 
   CredentialTerms terms_;
@@ -109,23 +112,28 @@ class Credential {
       : cell_(std::make_shared<CredentialCell>(std::move(terms), reader_of(std::move(source)),
                                                erase(std::move(first)))) {}
 
-  // The last good value, also after its end; null before the first. It reads nothing.
+  // Returns the last good value, even if it has expired, or null if there is none. It does not read
+  // the source.
   [[nodiscard]] Ref held() const { return std::static_pointer_cast<const T>(cell_->held()); }
-  // Fails only when there is no valid value and the source gives none. While there is one, it never
-  // waits for another caller's read; else until the deadline.
+  // Returns the current value, and reads the source if necessary. Fails only when there is no valid
+  // value and the source gives none. While there is a valid value, it never waits for another
+  // caller's read; otherwise it waits until the deadline.
   Task<std::expected<Ref, std::string>> get(Loop* loop, StopToken token,
                                             base::Instant deadline = base::kNever) const {
     auto value = co_await cell_->get(loop, token, deadline);
     if (!value) co_return std::unexpected(std::move(value.error()));
     co_return std::static_pointer_cast<const T>(std::move(*value));
   }
-  // A peer seems to know a newer value: reads now, but see kRefreshPauseMin.
+  // Reads the source now, because a peer seems to know a newer value. It does so at most once in
+  // kRefreshPauseMin.
   Task<> refresh(Loop* loop, StopToken token) const { co_await cell_->refresh(loop, token); }
-  // Takes what the holder has read by itself.
+  // Stores the result of a read that the holder has made itself.
   void put(Loop& loop, Leased<T> read) const { cell_->put(loop, erase_read(std::move(read))); }
-  // One of several peers has refused the value: it stays, and the source is read again soon.
+  // Reports that one of several peers has rejected the value. The value stays in use, and the
+  // source is read again soon.
   void doubt() const { cell_->doubt(); }
-  // The only peer has refused it: get() fails with `why` until the source has been read again.
+  // Drops the value because the only peer has rejected it. get() fails with `why` until the source
+  // has been read again.
   void discard(std::string why) const { cell_->discard(std::move(why)); }
   [[nodiscard]] base::Instant due_at() const { return cell_->due_at(); }
   [[nodiscard]] CredentialReport report() const { return cell_->report(); }
@@ -156,9 +164,11 @@ class Credential {
   std::shared_ptr<CredentialCell> cell_;
 };
 
-// Of the credentials in use on these loops: one for each holder and kind, with the worst of each.
+// Reports on the credentials in use on these loops. Credentials with the same holder and kind share
+// one report, which has the earliest expiry and any failure.
 [[nodiscard]] CredentialReports credential_reports(Loops loops);
-// On the first loop, until the token stops: renews them, and logs failures and ends.
+// Renews the credentials of these loops, and logs their failures and expiries. It runs on the first
+// loop, until the token stops.
 Task<> keep_credentials(Loops loops, StopToken token);
 
 }  // namespace moldau::rt

@@ -10,7 +10,7 @@
 
 namespace moldau::rt {
 
-// How long before its end an operator hears of a credential that somebody has to replace.
+// How long before its expiry an operator is warned of a credential that somebody has to replace.
 inline constexpr std::chrono::days kCredentialNotice{30};
 inline constexpr std::string_view kCertificatesKind = "certificates";
 
@@ -18,13 +18,14 @@ struct CredentialReport {
   std::string holder;
   std::string kind;
   base::Timestamp ends = base::kNoTimestamp;
-  std::string ending;          // the part that ends then; may be empty
-  std::string failure;         // why the last read gave nothing; empty when it did
-  bool renews_itself = false;  // so a near end is normal
+  std::string ending;          // which part of the credential expires at `ends`; may be empty
+  std::string failure;         // why the last read failed; empty if it succeeded
+  bool renews_itself = false;  // it is renewed automatically, so a near expiry is normal
 
   [[nodiscard]] bool has_ended(base::Timestamp now) const;
   [[nodiscard]] bool ends_soon(base::Timestamp now) const;
-  // "CN=ca expires in less than 2 days", "the token has expired". Empty without an end.
+  // Describes the expiry: "CN=ca expires in less than 2 days", "the token has expired". Empty if
+  // the credential does not expire.
   [[nodiscard]] std::string end_clause(base::Timestamp now) const;
 };
 using CredentialReports = std::vector<CredentialReport>;

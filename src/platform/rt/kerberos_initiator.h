@@ -1,5 +1,6 @@
-// The client's side of Kerberos. Only a real Net has it: ask for KerberosInitiator with
-// dynamic_cast. Tickets are immutable, so all loops may share one. Errors are clauses.
+// The client's side of Kerberos. Only the real rt::Net implements it, not the simulator's: get the
+// KerberosInitiator from a Net with dynamic_cast. Tickets are immutable, so all loops may share
+// one. Errors are sentence fragments.
 #pragma once
 
 #include <expected>
@@ -18,10 +19,12 @@ namespace moldau::rt {
 class KerberosExchange {
  public:
   virtual ~KerberosExchange() = default;
-  // The first challenge is empty. It never asks the KDC, but reads krb5.conf: call it as Work.
+  // Returns the response to the server's challenge; the first challenge is empty. It never asks the
+  // KDC, but it reads krb5.conf, so run it as rt::Work, off the loop.
   [[nodiscard]] virtual std::expected<std::string, std::string> respond(
       std::string_view challenge) = 0;
-  // The server has proved that it has the service's key, and the last response is made.
+  // Whether the server has proved that it has the service's key, and the last response has been
+  // made.
   [[nodiscard]] virtual bool complete() const = 0;
 };
 
@@ -31,7 +34,7 @@ class KerberosTicket {
   [[nodiscard]] virtual const std::string& client() const = 0;
   [[nodiscard]] virtual const std::string& server() const = 0;
   [[nodiscard]] virtual base::Timestamp expires() const = 0;
-  // For the ticket of a service.
+  // Starts a login with this ticket, which must be a service ticket.
   [[nodiscard]] virtual std::unique_ptr<KerberosExchange> begin_login() const = 0;
 };
 using KerberosTicketRef = std::shared_ptr<const KerberosTicket>;
@@ -40,11 +43,12 @@ using KerberosTicketResult = std::expected<KerberosTicketRef, std::string>;
 // Both calls may ask the KDC. They give up after a time, and at once when the token stops.
 class KerberosInitiator {
  public:
-  // A ticket-granting ticket. `held` may be null; it is renewed when a cache has no later one.
+  // Gets a ticket-granting ticket. `held` is the current one, or null. It is renewed if the
+  // credential cache has no later one.
   [[nodiscard]] virtual Task<KerberosTicketResult> granting_ticket(base::KerberosIdentity who,
                                                                    KerberosTicketRef held,
                                                                    StopToken token) = 0;
-  // `host` is what the client has dialled.
+  // Gets a ticket for `service` at `host`, the host name that the client has connected to.
   [[nodiscard]] virtual Task<KerberosTicketResult> service_ticket(KerberosTicketRef granting,
                                                                   std::string service,
                                                                   std::string host,

@@ -22,8 +22,8 @@ struct AcceptedTicket {
   using Protection = std::function<std::expected<std::string, std::string>(std::string_view)>;
 
   std::string client;  // "alice@EXAMPLE.COM"
-  std::string proof;   // of this service's identity, if the client has asked for one
-  // They sign and check with the session key, and do not block. One loop.
+  std::string proof;   // the token that proves this service's identity, if the client asked for one
+  // wrap signs a message with the session key, and unwrap verifies one. Neither blocks. One loop.
   Protection wrap;
   Protection unwrap;
 };
@@ -35,19 +35,19 @@ struct TicketError {
     kClockSkew,
     kReplay,
     kInvalid,
-    kUnavailable,  // the ticket was not judged
+    kUnavailable,  // the ticket could not be checked at all
   };
   Kind kind = Kind::kInvalid;
-  std::string detail;  // the library's words, which may quote the client's
+  std::string detail;  // the library's message, which may quote text from the client
 };
 
 // Immutable; any loop.
 class Keytab {
  public:
   virtual ~Keytab() = default;
-  // Of krb5.conf; empty when it names none.
+  // Returns the default realm of krb5.conf, or an empty string if it names none.
   [[nodiscard]] virtual const std::string& default_realm() const = 0;
-  // Judges the first message of a GSSAPI client, off the loop. All keytabs of a process share one
+  // Verifies the first message of a GSSAPI client, off the loop. All keytabs of a process share one
   // replay cache.
   [[nodiscard]] virtual Task<std::expected<AcceptedTicket, TicketError>> accept(
       Loop* loop, std::string message, StopToken token) const = 0;

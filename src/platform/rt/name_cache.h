@@ -1,5 +1,5 @@
-// What a Net can do in addition if it keeps the addresses of names for a time without a name
-// server: ask for it with dynamic_cast.
+// An optional interface of a Net that caches the addresses of host names for times when the name
+// server is down. Get it from the Net with dynamic_cast.
 #pragma once
 
 #include <string>
@@ -8,7 +8,7 @@ namespace moldau::rt {
 
 class NameCache {
  public:
-  // Begins a lookup, unless one is under way or the host is an address. Nobody waits for it.
+  // Starts a lookup in the background, unless one is under way or `host` is an IP address.
   virtual void refresh_name(const std::string& host) = 0;
 
  protected:

@@ -1,6 +1,6 @@
-// Turns lets so many tasks work at a time, fairly among the owners of their bills. Only `each`
-// tasks of one owner work or stand in the common line, so others never wait behind all of them. One
-// loop.
+// Turns is a semaphore that lets `all` tasks work at a time, and is fair among the principals for
+// whom they work (see Bill). At most `each` tasks of one principal work or wait in the shared
+// queue, so other principals never wait behind all of its tasks. One loop.
 #pragma once
 
 #include <cstddef>
@@ -14,7 +14,8 @@
 namespace moldau::rt {
 
 class Turns {
-  // It keeps its line, which a simulated crash may destroy first.
+  // Releases one unit. It keeps the semaphore alive, which a simulated crash may otherwise destroy
+  // first.
   struct Release {
     std::shared_ptr<Semaphore> kept;
     void operator()(Semaphore* line) const { line->release(1); }
@@ -22,7 +23,8 @@ class Turns {
   using Unit = std::unique_ptr<Semaphore, Release>;
 
  public:
-  // Ends with its destruction. False when the token stopped the wait.
+  // The right to work, which ends when the Turn is destroyed. It converts to false if the token
+  // stopped the wait.
   struct Turn {
     Unit own;
     Unit common;

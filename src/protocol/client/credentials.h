@@ -18,19 +18,23 @@ using HeldSecret = rt::Credential<base::Secret>;
 inline constexpr const char* kTokenKind = "token";
 inline constexpr const char* kPasswordKind = "password";
 
-// It ends with the first certificate of its own chain, or with the last one that it trusts.
+// Wraps a TLS context in a Lease. The lease ends when the first certificate of the context's own
+// chain expires, or when the last of those that it trusts does.
 [[nodiscard]] rt::Lease<rt::TlsContextRef> lease_of(rt::TlsContextRef context);
-// Stores with a path are read again after `fresh_for`. `first`, if any, was made of `settings`.
+// Makes a credential of TLS settings. Key and trust stores that are files are read again after
+// `fresh_for`. `first`, if not null, is a context that was already made from `settings`.
 [[nodiscard]] HeldTls hold_tls(std::string holder, rt::TlsSettings settings,
                                base::Duration fresh_for, rt::TlsContextRef first = nullptr);
-// Also an expired one: the peer's refusal then names the certificate.
+// Returns the current TLS context, even an expired one: the peer's rejection then names the
+// certificate.
 rt::Task<std::expected<rt::TlsContextRef, std::string>> current_tls(rt::Loop* loop, HeldTls held,
                                                                     rt::StopToken token);
 
-// With a path, the first line of that file replaces `first` at each use.
+// Makes a credential of the secret `first`. If `path` is not empty, the first line of that file
+// replaces `first` at each use.
 [[nodiscard]] HeldSecret hold_secret(rt::CredentialTerms terms, base::Secret first,
                                      std::string path);
-// The login's token or password.
+// Like hold_secret(), for the token or the password of a SASL login.
 [[nodiscard]] HeldSecret hold_secret_of(const security::SaslLogin& login, std::string holder,
                                         std::string path);
 

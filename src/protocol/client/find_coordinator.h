@@ -1,4 +1,4 @@
-// One FindCoordinator, for groups or for transactional ids. One loop.
+// Sends one FindCoordinator request, for groups or for transactional ids. One loop.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,7 @@ namespace moldau::client {
 // Kafka's key types.
 enum class CoordinatorOf : std::int8_t { kGroup = 0, kTransaction = 1 };
 
-// Each key has its own error code, which is not retried.
+// Each key has its own error code in the response. Those errors are not retried.
 inline rt::Task<ClientResult<wire::FindCoordinatorResponse>> find_coordinator(
     Cluster* cluster, CoordinatorOf kind, std::vector<std::string> keys, base::Instant deadline) {
   wire::FindCoordinatorRequest request;

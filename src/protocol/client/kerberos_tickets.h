@@ -20,7 +20,7 @@ class KerberosTickets {
  public:
   using Ticket = rt::Credential<rt::KerberosTicket>;
 
-  // Beyond it, the host with the oldest login loses its ticket.
+  // With more hosts than this, the host with the oldest login loses its ticket.
   static constexpr std::size_t kHostsMax = 1024;
   // A host that gets no valid ticket is forgotten this long after its last login: it may have left
   // the cluster together with its principal.
@@ -38,11 +38,13 @@ class KerberosTickets {
   security::KerberosLogin settings_;
   std::string holder_;
   Ticket granting_;
-  // When two loops change it at once, one change is lost, which costs a request to the KDC.
+  // If two loops change this map at once, one change is lost, which only costs a request to the
+  // KDC.
   std::shared_ptr<rt::Published<Hosts>> hosts_;
 };
 
-// A KDC that is silent for `timeout` is an error of the kind kTimeout.
+// Waits until the ticket is available. If the KDC does not respond within `timeout`, the error has
+// the kind kTimeout.
 rt::Task<ClientResult<rt::KerberosTicketRef>> wait_for_ticket(rt::Loop* loop,
                                                               KerberosTickets::Ticket ticket,
                                                               base::Duration timeout,

@@ -1,6 +1,6 @@
-// LastReason keeps a broker's last error through the attempts of one call, because an attempt that
-// gets no response would hide it. Only the message gains the reason. The kind and the code stay
-// those of the last attempt, which may have taken effect.
+// LastReason remembers a broker's last error across the retries of one call, because a later
+// attempt that gets no response would hide it. Only the error's message gains that reason. The kind
+// and the code stay those of the last attempt, which may have taken effect.
 #pragma once
 
 #include <string>

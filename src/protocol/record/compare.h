@@ -1,7 +1,8 @@
-// Whether two logs have the same records. Compaction leaves each log with other records of a batch,
-// and damage takes whole batches, so a comparison may prove nothing: each caller says what it does
-// with kUnknown. Leader epochs never count, since a copy may have its own. Pure; any loop, but the
-// functions that take whole batches may decompress them, which belongs on rt::Work.
+// Compares the records of two logs. Compaction may leave each log with different records of a
+// batch, and disk damage removes whole batches (a "placeholder" batch stands in their place), so a
+// comparison may prove nothing: each caller decides what kUnknown means for it. Leader epochs are
+// never compared, since a copy may have its own. Pure; any loop, but the functions that take whole
+// batches may decompress them, which belongs on rt::Work.
 #pragma once
 
 #include <cstdint>
@@ -13,16 +14,18 @@ namespace moldau::record {
 
 enum class Match : std::uint8_t { kUnknown, kSame, kDifferent };
 
-// Compaction changes a batch only to take records out of it, or to give it a delete horizon.
+// Whether the header shows that compaction has not changed the batch. Compaction changes a batch
+// only to remove records from it, or to give it a delete horizon.
 [[nodiscard]] bool is_as_written(const BatchHeader& header);
 
-// kUnknown if the batches share no offset, if one is a placeholder, or if compaction may explain
-// why their checksums differ.
+// Compares two batches by their headers. Returns kUnknown if they share no offset, if one is a
+// placeholder, or if compaction may explain why their checksums differ.
 [[nodiscard]] Match compare(const BatchHeader& a, const BatchHeader& b);
-// Where the headers leave it open, the records decide. A damaged batch gives kUnknown.
+// Compares two batches by their headers, and by their records if the headers prove nothing. A
+// damaged batch gives kUnknown.
 [[nodiscard]] Match compare(const BatchView& a, const BatchView& b);
 
-// Keys and values always count.
+// Which optional parts of records are compared. Keys and values always are.
 struct ComparedFields {
   bool timestamps = true;
   bool headers = true;
@@ -33,7 +36,8 @@ struct ComparedFields {
 
 struct Comparison {
   Match match = Match::kUnknown;
-  // The end of the batch that has decided. With kUnknown, where both logs have to be read on.
+  // The end offset of the batch that decided. With kUnknown, the offset from which to read both
+  // logs next.
   base::Offset end{0};
   bool damaged = false;  // a read has a placeholder, or a batch with a wrong checksum
 };

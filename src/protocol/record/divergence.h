@@ -12,20 +12,23 @@ namespace moldau::record {
 
 class DivergenceSearch {
  public:
-  // After `reads_max` comparisons in a row that prove nothing, the search gives up the offsets
-  // behind them. Its result may then be too early, but never too late.
+  // Searches the offsets from `from` to below `upto`. After `reads_max` comparisons in a row that
+  // prove nothing, the search gives up on the offsets after them. Its result may then be too early,
+  // but never too late.
   DivergenceSearch(base::Offset from, base::Offset upto, int reads_max = INT32_MAX);
 
-  // The logs are to be compared from next() on and below upto(). Nothing when the search is over.
+  // Returns the offset from which the caller should compare the logs next, staying below upto(),
+  // and then call take(). Returns nullopt when the search is over.
   [[nodiscard]] std::optional<base::Offset> next() const {
     return low_ < high_ ? std::optional(cursor_) : std::nullopt;
   }
   [[nodiscard]] base::Offset upto() const { return high_; }
   void take(const Comparison& found);
-  // In the place of take(): one of the logs has deleted its records below the offset.
+  // Call this instead of take() if one of the logs has deleted its records below `offset`.
   void pass_below(base::Offset offset);
 
-  // The end of the newest common batch, and whether a later batch differs.
+  // The results: the end offset of the newest common batch (nullopt if none was found), and whether
+  // a later batch differs.
   [[nodiscard]] std::optional<base::Offset> common_end() const { return common_end_; }
   [[nodiscard]] bool differs() const { return differs_; }
 
@@ -35,7 +38,7 @@ class DivergenceSearch {
   base::Offset low_;
   base::Offset high_;
   int reads_max_;
-  std::int64_t stride_ = 1;  // 0 once the search halves
+  std::int64_t stride_ = 1;  // how far the next step looks back; 0 once the search bisects
   base::Offset step_from_;   // nothing could be compared from here up to cursor_
   base::Offset cursor_;
   int reads_ = 0;

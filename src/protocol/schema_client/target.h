@@ -1,7 +1,7 @@
-// What a topic will do with the records that a tool is about to write: refuse them, delete them at
-// once, change their timestamps, or keep bytes that its readers cannot decode. `produce`,
-// `sql --into` and the console ask here. The broker has the last word: it alone checks a record
-// against its schema and its own clock.
+// Predicts what a topic will do with the records that a tool is about to write: reject them, delete
+// them at once, change their timestamps, or keep bytes that its readers cannot decode. `moldau
+// produce`, `moldau sql --into` and the console use this. The broker has the last word: it alone
+// checks a record against its schema and its own clock.
 #pragma once
 
 #include <bitset>
@@ -25,31 +25,34 @@ struct Target {
   bool described = false;
   std::size_t batch_bytes_max = SIZE_MAX;
   bool compacted = false;
-  std::int64_t retention_ms = 604'800'000;  // both are -1 unless cleanup.policy has delete
+  // This and retention_bytes are -1 unless cleanup.policy has delete.
+  std::int64_t retention_ms = 604'800'000;
   std::int64_t retention_bytes = -1;
   bool log_append_time = false;
   std::int64_t timestamp_before_max_ms = INT64_MAX;
   std::int64_t timestamp_after_max_ms = INT64_MAX;
-  // moldau.schema.key and moldau.schema.value.
+  // Whether the topic's moldau.schema.key and moldau.schema.value require a schema.
   bool demands_key_schema = false;
   bool demands_value_schema = false;
-  // TOPIC-key and TOPIC-value.
+  // Whether the schema registry has the subjects TOPIC-key and TOPIC-value.
   bool has_key_subject = false;
   bool has_value_subject = false;
-  bool registry_away = false;  // so the topic may have those subjects all the same
+  bool registry_away = false;  // the registry was unreachable, so those subjects may exist anyway
 
-  // False if no key or value can bring a refusal or a warning.
+  // False if no key or value, whatever its content, can cause a rejection or a warning.
   [[nodiscard]] bool cares_for_content() const {
     return compacted || demands_key_schema || demands_value_schema || has_key_subject ||
            has_value_subject;
   }
-  // Why the topic is sure to refuse the record, whatever its size and time.
+  // Returns why the topic is sure to reject the record, or nullopt. Size and timestamp are not
+  // checked.
   [[nodiscard]] std::optional<std::string> refusal(const record::NewRecord& record) const;
   [[nodiscard]] bool has_expired(base::Timestamp timestamp, base::Timestamp now) const;
 };
 
-// Fails only if the topic has no metadata. Without a registry it asks that of the cluster, if there
-// is one: once, and for two seconds at most.
+// Fetches the topic's settings and subjects. Fails only if the topic has no metadata. If `registry`
+// is null, it asks the cluster's own schema registry, if there is one: once, and for two seconds at
+// most.
 rt::Task<client::ClientResult<Target>> ask_target(client::Cluster* cluster, base::TopicName topic,
                                                   Registry* registry = nullptr);
 // Reads the settings again. They stay as they are if the cluster does not give them.
@@ -59,16 +62,17 @@ rt::Task<> refresh_settings(client::Cluster* cluster, Target* target);
 [[nodiscard]] std::optional<base::Bytes> last_header(const record::NewRecord& record,
                                                      std::string_view name);
 
-// What the writer expects the topic to keep.
+// What the writer expects the topic to keep. Each value includes the ones before it.
 enum class Expectation : std::uint8_t {
   kContent,
-  kTimestamp,  // too, since the user chose it
-  kWholeCopy,  // and every record, since they are a saved topic
+  kTimestamp,  // also the timestamp, since the user chose it
+  kWholeCopy,  // also every record, since they are a saved copy of a topic
 };
 
 class TargetWarnings {
  public:
-  // Sentences that begin in lower case and have no full stop. Each kind comes once.
+  // Returns the new warnings that this record causes; each kind is given once. They are sentences
+  // that begin in lower case and have no full stop.
   [[nodiscard]] std::vector<std::string> of(const Target& target, const record::NewRecord& record,
                                             base::Timestamp now,
                                             Expectation expected = Expectation::kContent);

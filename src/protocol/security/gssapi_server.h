@@ -13,22 +13,23 @@ namespace moldau::security {
 
 class GssapiServer {
  public:
-  // Errors are clauses about the client.
+  // A message's bytes, or an error, which is a sentence fragment about the client.
   using Message = std::expected<std::string, std::string>;
   // What the library has made of the ticket.
   struct Context {
     std::string client;  // "alice@EXAMPLE.COM"
-    std::string proof;   // of the server's identity; empty when the client has not asked for one
+    // The token that proves the server's identity; empty if the client asked for none.
+    std::string proof;
     std::function<Message(std::string_view)> wrap;
     std::function<Message(std::string_view)> unwrap;
   };
 
   explicit GssapiServer(Context context) : context_(std::move(context)) {}
 
-  // The reply to each message, beginning with the one that had the ticket. Not after an error, nor
-  // when it is complete.
+  // Returns the reply to the client's next message, beginning with the message that had the ticket.
+  // It must not be called after an error, or once is_complete() is true.
   [[nodiscard]] Message reply_to(std::string_view message);
-  // Only now has the client shown that it has the session key.
+  // Whether the login has succeeded. Only then has the client proved that it has the session key.
   [[nodiscard]] bool is_complete() const { return awaited_ == Awaited::kNothing; }
   [[nodiscard]] const std::string& client() const { return context_.client; }
 

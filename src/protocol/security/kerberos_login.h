@@ -11,14 +11,16 @@
 
 namespace moldau::security {
 
-// A keytab in base64, which is how a link has its own. It puts aside every file and cache that
-// other settings name.
+// The setting that holds a keytab in base64, which is how a cluster link gets its own. It overrides
+// every file and cache that other settings name.
 inline constexpr std::string_view kKeytabContentKey = "sasl.kerberos.keytab.content";
 
-// Whether settings without a mechanism mean Kafka's default, GSSAPI, or have only forgotten it.
+// Whether the settings mention Kerberos. If they name no SASL mechanism, this decides whether they
+// mean Kafka's default, GSSAPI, or have only forgotten the mechanism.
 [[nodiscard]] bool mentions_kerberos(const SettingLookup& get);
 
-// `entry` has no module when sasl.jaas.config is not set.
+// Builds the login from the client's settings. `entry` is the parsed sasl.jaas.config, and has no
+// module if that is not set.
 [[nodiscard]] std::expected<KerberosLogin, std::string> kerberos_login_of(const SettingLookup& get,
                                                                           const JaasEntry& entry);
 

@@ -19,17 +19,18 @@ inline constexpr std::size_t kKerberosNameBytesMax = 4096;
 
 class KerberosRules {
  public:
-  // The error is a clause that names the rule.
+  // Parses the rules. The error is a sentence fragment that names the faulty rule.
   [[nodiscard]] static std::expected<KerberosRules, std::string> parse(
       std::span<const std::string> rules);
 
-  // The error is a clause that says why the principal has no name.
+  // Returns the user name for a principal. The error is a sentence fragment that says why it has
+  // none.
   [[nodiscard]] std::expected<std::string, std::string> name_of(
       std::string_view principal, std::string_view default_realm) const;
 
  private:
   struct Rule;
-  std::vector<std::shared_ptr<const Rule>> rules_;  // null for DEFAULT
+  std::vector<std::shared_ptr<const Rule>> rules_;  // a null entry stands for the rule DEFAULT
 };
 
 }  // namespace moldau::security

@@ -1,5 +1,5 @@
-// What one query wants of records that several versions of a schema wrote: see Schema::reader().
-// One thread at a time.
+// What one SQL query needs from records that several versions of a schema wrote: see
+// Schema::reader(). One thread at a time.
 #pragma once
 
 #include <cstddef>
@@ -14,13 +14,15 @@ namespace moldau::serde {
 inline constexpr std::size_t kReadingWarningsMax = 8;
 
 struct Reading {
-  std::set<std::string, std::less<>> names;  // the steps of the query's paths
-  std::set<std::string, std::less<>> texts;  // its strings, which may be symbols of an enum
-  std::set<std::string> warnings;            // that the query has yet to take
-  // Each step of a path, behind the one before it. That is empty where the text does not show it.
+  std::set<std::string, std::less<>> names;  // the field names in the query's JSON paths
+  std::set<std::string, std::less<>> texts;  // its string literals, which may be enum symbols
+  std::set<std::string> warnings;            // warnings that the query has not collected yet
+  // Each field name in a path, as a pair of the name before it and the name itself. The first is
+  // empty where the query's text does not show it.
   std::set<std::pair<std::string, std::string>> steps;
-  // The names with which the query computes, or which it compares with a number. A time that only
-  // Connect's name marks stays its stored number there. An empty name is a whole key or value.
+  // The fields with which the query computes, or which it compares with a number. In these, a time
+  // that only a Kafka Connect type name identifies stays its stored number. An empty name stands
+  // for a whole key or value.
   std::set<std::string, std::less<>> numbers;
 
   void warn(std::string text) {

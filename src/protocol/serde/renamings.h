@@ -1,6 +1,6 @@
-// Protobuf knows a field or an enum's value by its number, so a number with a new name is a
-// renaming. It is none if a version in between has dropped the number. These functions take schemas
-// of any format, and other formats have no such numbers. Pure.
+// Protobuf identifies a field or an enum value by its number, so a number with a new name is a
+// renaming, unless a version in between has dropped the number. These functions take schemas of any
+// format, but find no such numbers in the other formats. Pure.
 #pragma once
 
 #include <set>
@@ -11,14 +11,15 @@
 
 namespace moldau::serde {
 
-// Each with the full name of its message or enum.
+// Numbers of fields or enum values, each with the full name of its message or enum.
 using Numbers = std::set<std::pair<std::string, int>>;
 
-// Those that `latest` has under another name than `written`.
+// Returns the numbers that `latest` has under another name than `written`.
 [[nodiscard]] Numbers renamed_numbers(const Schema& written, const Schema& latest);
 // Moves the numbers that `between` lacks from `renamed` to `reused`.
 void find_reused(const Schema& between, Numbers& renamed, Numbers& reused);
-// As Schema::reader(). A number in `reused` stands for something new in `latest`.
+// Like Schema::reader(), but a number in `reused` counts as something new in `latest`, and not as
+// renamed.
 [[nodiscard]] Reader reader_of(const Schema& written, const Schema& latest, Reading& reading,
                                Numbers reused);
 

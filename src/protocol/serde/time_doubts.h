@@ -1,4 +1,4 @@
-// Finds the times that were given as a number, and most likely in another unit than their type's.
+// Warns of times that were given as a number, and most likely in another unit than their type's.
 // Only Avro's types name a unit. Pure.
 #pragma once
 
@@ -14,13 +14,13 @@ namespace moldau::serde {
 
 inline constexpr std::size_t kDoubtedFieldsMax = 20;
 
-// Of a series of records, in which each field is doubted once.
+// The warnings about a series of records. Each field is warned of once; `fields` lists those.
 struct TimeDoubts {
   std::set<std::string> fields;
-  std::vector<Error> fresh;  // that the caller has yet to take
+  std::vector<Error> fresh;  // new warnings, which the caller has yet to take
 };
 
-// As Schema::from_json(). A record that fails adds no doubt.
+// Like Schema::from_json(), and also adds to `warnings`. A record that fails adds no warning.
 [[nodiscard]] Result<std::string> from_json(const Schema& schema, std::string_view json,
                                             std::string_view type, TimeDoubts& doubts);
 

@@ -1,4 +1,6 @@
-// The arithmetic of a rewritten query. It is exact, or warns that it rounds a record's number.
+// The arithmetic functions that a rewritten query (rewrite.h) calls in place of SQLite's operators.
+// They compute exactly, or warn that they round a number from a record. A "chain" is a series of
+// operators that one call applies from left to right.
 #pragma once
 
 #include <optional>
@@ -9,18 +11,21 @@
 
 namespace moldau::sql::internal {
 
-// In place of '/' where the query itself rounds the quotient. The places are added to it.
+// The operator that replaces '/' where the query itself rounds the quotient. The number of decimal
+// places is added to this character.
 inline constexpr char kDivideToRound = '0';
 inline constexpr int kQuotientPlacesMax = 38;
-// A CAST as the first operator of a chain. It ignores its operand.
+// The operator for a CAST to a double, as the first operator of a chain. It ignores its operand.
 inline constexpr char kCastToReal = '!';
-// Added to '/' where the query means to drop the remainder of whole numbers: always, or if it makes
-// buckets of milliseconds since 1970.
+// Flags that are added to the operator '/' where the query means to drop the remainder of an
+// integer division, so that no warning is due. The first always applies. The second applies only if
+// the division makes buckets of milliseconds since 1970.
 inline constexpr int kMeansWhole = 1 << 8;
 inline constexpr int kMeansWholeOfTimes = 1 << 9;
 
 struct Number {
-  // A result has the greater type of its operands. They are those of Kind, but for long integers.
+  // A result has the greater of its operands' types. The types are those of Kind (typed.h), except
+  // that kInteger also covers integers beyond 64 bits.
   enum class Type : std::uint8_t { kInteger, kFraction, kDecimal, kReal };
 
   Type type = Type::kInteger;
@@ -34,9 +39,11 @@ struct Number {
   }
   [[nodiscard]] bool is_real() const { return type == Type::kReal; }
   [[nodiscard]] double nearest() const { return is_real() ? real : exact.nearest(); }
-  // Whether to round it is worth a warning.
+  // Whether rounding this number to a double deserves a warning: it is a kDecimal, or an exact
+  // number whose magnitude is 2^53 or more.
   [[nodiscard]] bool is_guarded() const;
-  // A real as its fewest digits, unless it is infinite.
+  // Converts a finite double to the shortest decimal that gives it back. Any other number is
+  // returned unchanged.
   [[nodiscard]] Number made_exact() const;
 };
 
@@ -56,29 +63,34 @@ class Arithmetic {
  public:
   explicit Arithmetic(Functions& functions) : functions_(&functions), forms_(functions) {}
 
-  // The functions that terms.h calls. It then has to outlive the connection.
+  // Registers the SQL functions that the expressions of terms.h call. This object must then outlive
+  // the SQLite connection.
   [[nodiscard]] Result<void> install();
 
-  // The value is not NULL.
+  // Converts a value, which must not be NULL, to a number.
   [[nodiscard]] Number number_of(const Typed& value);
-  // One of + - * / % and kDivideToRound. Nothing for NULL.
+  // Applies one of + - * / % and kDivideToRound. Returns nullopt, which means NULL, for a division
+  // by zero.
   [[nodiscard]] std::optional<Number> computed(Number left, char operation, const Number& right);
   void give(sqlite3_context* result, Use use, const Number& number);
 
-  // Behind `first`, `rest` has pairs of a loose operand and its operator, to be applied from left
-  // to right. The places to which the query rounds the result may follow. A monostate is NULL.
+  // chain() starts with `first` and applies `rest` from left to right. `rest` holds pairs of an
+  // operand in Form::kLoose and its operator. One more value may follow: the decimal places to
+  // which the query rounds the result. An Outcome of std::monostate means NULL.
   using Outcome = std::variant<std::monostate, ShortNumber, Number>;
   [[nodiscard]] Outcome chain(const Typed& first, std::span<sqlite3_value*> rest);
 
  private:
   [[nodiscard]] Number divided(const Number& left, char operation, const Number& right);
-  // False, with `left` unchanged, where computed() is needed.
+  // The 64-bit fast path of computed(). Returns false, with `left` unchanged, if computed() is
+  // needed.
   [[nodiscard]] bool compute_short(ShortNumber& left, char operation, const ShortNumber& right);
   [[nodiscard]] Outcome long_chain(Number number, std::span<sqlite3_value*> rest);
   [[nodiscard]] Number cast_to_real(const Number& number);
   void give_short(const Call& call, const ShortNumber& number);
   void warn(const Number& number, std::string_view what);
-  // Of whole numbers that leave a remainder. `operation` is an operator of a chain.
+  // Warns that an integer division drops a remainder. `operation` is the chain's operator with its
+  // flags.
   void warn_of_remainder(int operation, double dividend, double divisor);
   void compute(const Call& call);
   void round(const Call& call);

@@ -1,5 +1,5 @@
-// Which errors that come while a query runs are its own. Any other counts as the record's, so that
-// no record can stop a sound query that has a dead-letter topic.
+// Decides which errors of a running query are the fault of the query's text. Any other error is
+// blamed on the record, so that no record can stop a correct query that has a dead-letter topic.
 #pragma once
 
 #include <string>
@@ -10,8 +10,9 @@
 
 namespace moldau::sql::internal {
 
-// Whether the query's text has caused this error of SQLite, whatever the record holds. SQLite finds
-// such mistakes only when it runs the function, which a CASE may do for few records.
+// The SQLite errors that one query's text causes, whatever the record holds; include() tests an
+// error message. SQLite finds such mistakes only when it runs the function, which a CASE may do for
+// few records.
 class OwnErrors {
  public:
   OwnErrors() = default;
@@ -20,8 +21,10 @@ class OwnErrors {
   [[nodiscard]] bool include(std::string_view message) const;
 
  private:
-  bool computes_path_ = true;             // as it may in a query without a tree
-  std::vector<std::string> of_literals_;  // how their messages begin
+  // Whether the query computes a JSON path; assumed if there is no syntax tree.
+  bool computes_path_ = true;
+  // The beginnings of the error messages that the query's literals cause.
+  std::vector<std::string> of_literals_;
 };
 
 }  // namespace moldau::sql::internal

@@ -1,5 +1,6 @@
-// Finds the schema header of a key or value that a continuous query only copies. SQLite hands on
-// bytes alone, so they are compared with those that the tables have given for this record.
+// Finds the schema header of a key or value that a continuous query only copies. SQLite passes on
+// nothing but the bytes, so they are compared with the keys and values that the tables gave to
+// SQLite for the current input record.
 #pragma once
 
 #include <cstddef>
@@ -16,21 +17,23 @@
 
 namespace moldau::sql::internal {
 
-// Of one record of the stream. Further ones go to a temporary file.
+// How many headers are kept in memory for one input record. Further ones go to a temporary file.
 inline constexpr std::size_t kCopiedHeadersMax = 65'536;
 
 class CopiedHeaders {
  public:
-  // Notes which columns of the result are a table's own.
+  // Notes which result columns of the statement come straight from a table's column.
   void open(sqlite3_stmt* statement);
   void begin_record() {
     given_.clear();
     spill_.reset();
   }
-  // For each key or value that SQLite gets.
+  // Remembers the schema header of the row's key or value. Call it for each one that SQLite reads.
   [[nodiscard]] Result<void> note(const base::TopicName& topic, const Row& row, Column part);
 
-  // Of the bytes in a column of the result, which become `part` of a record.
+  // Returns the schema header that came with `bytes`, or nullopt if none did. The bytes are from
+  // result column `column`, and become the `part` (key or value) of an output record. Fails if the
+  // same bytes came with different headers.
   [[nodiscard]] Result<std::optional<std::string>> header_of(std::size_t column, Column part,
                                                              base::Bytes bytes) const;
   // Whether a key or value that is no JSON object came with this header.
@@ -43,7 +46,7 @@ class CopiedHeaders {
     friend auto operator<=>(const Place&, const Place&) = default;
   };
   struct Given {
-    std::int64_t hash = 0;  // of the bytes
+    std::int64_t hash = 0;  // the hash of the key or value
     Place place;
     std::string header;
     bool binary = false;
@@ -59,7 +62,8 @@ class CopiedHeaders {
   [[nodiscard]] Result<void> spill(const Given& given);
   [[nodiscard]] Result<std::vector<Given>> given_with(std::int64_t hash) const;
 
-  std::vector<std::optional<Place>> origins_;  // by column; nothing for an expression
+  // The table column behind each result column; nullopt for an expression.
+  std::vector<std::optional<Place>> origins_;
   std::set<Given> given_;
   std::unique_ptr<Spill> spill_;  // null while given_ has room
 };

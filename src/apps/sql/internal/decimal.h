@@ -12,7 +12,8 @@
 
 namespace moldau::sql::internal {
 
-// On each side of the point. A double has up to 309 and 324.
+// The most digits that a decimal may have on each side of the point. A double has up to 309 before
+// it and 324 after it.
 inline constexpr int kDecimalDigitsMax = 400;
 
 enum class Rounding : std::uint8_t { kHalfAway, kTowardZero, kDown, kUp };
@@ -22,13 +23,13 @@ class Decimal {
   Decimal() = default;
   explicit Decimal(std::int64_t integer) : units_(integer) {}
   explicit Decimal(ShortDecimal number) : units_(number.units), places_(number.places) {}
-  // Nothing beyond kDecimalDigitsMax.
+  // Returns nullopt if the number has more digits than kDecimalDigitsMax allows.
   [[nodiscard]] static std::optional<Decimal> of(const Digits& digits);
 
   [[nodiscard]] int sign() const { return units_.sign(); }
   [[nodiscard]] int places() const { return places_; }
   [[nodiscard]] bool is_within_limit() const;
-  // With no zeros at its end but those that fill `places_min`.
+  // Formats the number with at least `places_min` decimal places, and no further trailing zeros.
   [[nodiscard]] std::string text(int places_min) const;
   [[nodiscard]] Decimal with_scale(int places_min) const;
   [[nodiscard]] double nearest() const;
@@ -40,11 +41,12 @@ class Decimal {
   [[nodiscard]] Decimal operator*(const Decimal& other) const;
   [[nodiscard]] bool operator<(const Decimal& other) const { return (*this - other).sign() < 0; }
 
-  // No divisor may be 0.
+  // In this and the following divisions, the divisor must not be 0.
   [[nodiscard]] Decimal operator%(const Decimal& divisor) const;
-  // Nothing if its digits have no end.
+  // Returns the quotient, or nullopt if it has infinitely many digits.
   [[nodiscard]] std::optional<Decimal> exact_quotient(const Decimal& divisor) const;
-  // Rounded to `places` or fewer, it gives what the true quotient would.
+  // Returns a quotient that is precise enough to be rounded: rounding it to `places` or fewer gives
+  // the same result as rounding the true quotient.
   [[nodiscard]] Decimal quotient_to_round(const Decimal& divisor, int places) const;
   [[nodiscard]] double nearest_quotient(const Decimal& divisor) const;
 
@@ -53,7 +55,7 @@ class Decimal {
                                               boost::multiprecision::et_off>;
 
   Decimal(Units units, int places) : units_(std::move(units)), places_(places) {}
-  // Unchanged for a count below 1.
+  // Multiplies `units` by 10 to the power of `count`. A count below 1 changes nothing.
   [[nodiscard]] static Units with_zeros(Units units, int count);
   [[nodiscard]] Units units_beside(const Decimal& other) const {
     return with_zeros(units_, other.places_ - places_);

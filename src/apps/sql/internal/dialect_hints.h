@@ -1,12 +1,13 @@
-// What to write in place of the forms of other dialects. SQLite has refused such a query, so there
-// is no tree of it, and this goes by its words. Pure.
+// Suggests what to write in place of the syntax of other SQL dialects. SQLite has rejected such a
+// query, so it has no syntax tree, and the hints go by its tokens. Pure.
 #pragma once
 
 #include <string_view>
 
 namespace moldau::sql::internal {
 
-// `message` is SQLite's error. Empty if the query has no form that is known here.
+// Returns a hint for the query that failed with SQLite's error `message`. It is empty if the query
+// uses no syntax that is known here.
 [[nodiscard]] std::string_view dialect_hint(std::string_view message, std::string_view sql);
 
 }  // namespace moldau::sql::internal

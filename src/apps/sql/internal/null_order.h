@@ -9,13 +9,14 @@
 
 namespace moldau::sql::internal {
 
-// `direction` has the words behind a term of ORDER BY, in lower case.
+// Whether a sort needs the warning: it is ascending, and has neither NULLS FIRST nor NULLS LAST.
+// `direction` has the words after a term of ORDER BY, in lower case.
 [[nodiscard]] bool leaves_null_order_open(std::string_view direction);
-// An expression with the value of `key`, which warns if that is NULL.
+// Returns an SQL expression that has the value of `key`, and warns if that value is NULL.
 [[nodiscard]] std::string watched_for_null(std::string_view key);
-// The same for max(a, b) or min(a, b).
+// Wraps a call of max(a, b) or min(a, b) so that it warns if its result is NULL.
 [[nodiscard]] std::string watched_extreme(std::string_view call);
-// A whole term of ORDER BY.
+// Returns a complete term of ORDER BY, with the warning for NULL if `direction` needs it.
 [[nodiscard]] std::string ordering_by(const std::string& key, const std::string& direction);
 
 [[nodiscard]] Result<void> install_null_order(Functions& functions);

@@ -9,10 +9,12 @@
 
 namespace moldau::sql::internal {
 
-// `all_latest`: each table that a subquery may read has one row for a key.
+// Returns the warnings about a query. `all_latest` says that each table that a subquery may read
+// has only one row for each key.
 [[nodiscard]] std::vector<std::string> warnings_about(const syntax::Tree& tree, bool all_latest);
-// Refuses a query in which an operator spoils the document before ->> gets it. Where the operator
-// may make the document instead, it gives the advice for when that turns out to be no JSON.
+// Fails for a query in which another operator binds before ->> and so spoils the JSON document.
+// Where that operator may be meant to build the document, the result is the advice to show if the
+// document turns out not to be JSON.
 [[nodiscard]] Result<std::string> check_precedence(const syntax::Tree& tree);
 
 }  // namespace moldau::sql::internal

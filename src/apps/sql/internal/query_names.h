@@ -1,4 +1,5 @@
-// What a query spells out of the records that it decodes. Pure.
+// Collects the field names and strings that a query mentions, so that the decoder of records knows
+// which fields the query wants. Pure.
 #pragma once
 
 #include "serde/reading.h"

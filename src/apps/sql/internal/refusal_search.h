@@ -1,7 +1,7 @@
-// A broker refuses a whole batch, which fails its transaction. RefusalSearch finds the record of
-// the stream that is at fault: it halves the next transactions until one record fails alone, and
-// then lets them grow again. Each commit is progress and each refusal halves, so it ends even if
-// the records come in another order each time. Pure.
+// A broker rejects a whole batch for one bad record, which fails the transaction. RefusalSearch
+// finds the input record that is at fault: it halves the next transactions until one record fails
+// alone, and then lets them grow again. Each commit is progress and each rejection halves the size,
+// so the search ends even if the records come in another order each time. Pure.
 #pragma once
 
 #include <algorithm>
@@ -11,7 +11,7 @@ namespace moldau::sql::internal {
 
 class RefusalSearch {
  public:
-  // How many records of the stream the open transaction may cover.
+  // How many input records the open transaction may cover.
   [[nodiscard]] std::uint64_t records_max() const { return records_max_; }
 
   void refused(std::uint64_t records) {
@@ -29,7 +29,7 @@ class RefusalSearch {
   }
 
  private:
-  std::uint64_t suspects_ = 0;  // one of the next so many was refused
+  std::uint64_t suspects_ = 0;  // the rejected record is among this many next input records
   std::uint64_t records_max_ = UINT64_MAX;
 };
 

@@ -15,24 +15,27 @@
 
 namespace moldau::sql::internal {
 
-// Of one expression, in which an alias stands for all that it names.
+// The size limit of one rewritten expression, with each alias replaced by what it stands for.
 inline constexpr std::size_t kRewrittenBytesMax = std::size_t{16} << 20;
-// Of all expressions on the way. An alias, IN, BETWEEN and CASE repeat one, also within each other.
+// The size limit of all expressions that are built while one query is rewritten. An alias, IN,
+// BETWEEN and CASE each repeat an expression, and they can be nested.
 inline constexpr std::size_t kRewriteWorkBytesMax = std::size_t{128} << 20;
 
 struct Rewritten {
   std::string sql;
-  // For each column of the result, whether it is read with Typed::unboxed(). Their names are lost.
+  // For each result column, whether its values must be read with Typed::unboxed(). The columns of
+  // `sql` do not have their original names.
   std::vector<bool> loose;
   std::vector<ColumnForm> forms;
   std::vector<std::string> warnings;  // about names that mean something else than they seem to
 };
 
-// SQLite has accepted the query. The error says what in it is not understood.
+// Rewrites a query that SQLite has already accepted. The error says which part of the query the
+// rewriter does not understand.
 [[nodiscard]] Result<Rewritten> rewrite_query(const syntax::Tree& tree,
                                               std::span<const base::TopicName> topics,
                                               Comparisons& comparisons);
-// An expression without columns.
+// Parses and rewrites a single expression that names no column.
 [[nodiscard]] Result<Term> rewrite_expression(std::string_view sql, Comparisons& comparisons);
 
 }  // namespace moldau::sql::internal

@@ -37,16 +37,19 @@ class Rewriter {
 
   struct TableColumn {
     Term term;
-    std::optional<Term> merged;  // what the bare name means behind a RIGHT or FULL JOIN with USING
-    bool joined = false;         // by USING: the bare name means that of an earlier table
-    bool hidden = false;         // from *
+    // What the unqualified name means after a RIGHT or FULL JOIN with USING.
+    std::optional<Term> merged;
+    // The column is in USING, so its unqualified name means an earlier table's column.
+    bool joined = false;
+    bool hidden = false;  // * does not include the column
   };
   struct FromTable {
     const syntax::Source* written = nullptr;
     std::string schema;
     std::string name;
     std::vector<TableColumn> columns;
-    // Its arguments and ON may name later tables and the result's columns, so they are read last.
+    // The SQL that precedes the table's arguments, and that which precedes its ON. The arguments
+    // and ON may name later tables and result columns, so they are rewritten last.
     std::string before_arguments;
     std::string before_on;
   };
@@ -54,11 +57,12 @@ class Rewriter {
   struct Item {
     Term term;
     std::string name;
-    const Expr* written = nullptr;  // unless it is of a * or of VALUES
+    const Expr* written = nullptr;  // the original expression; null for a column of * or of VALUES
     std::string label;              // its name in the new query
-    bool aliased = false;           // or of a *
-    bool named = false;    // by its label or number, so it has to be stored as stored() says
-    bool watched = false;  // ORDER BY has its number, and leaves open where NULL goes
+    bool aliased = false;           // the column has an alias, or comes from a *
+    // The new query refers to it by label or number, so its SQL must come from stored().
+    bool named = false;
+    bool watched = false;  // ORDER BY sorts by its number and does not say where NULL goes
   };
   struct Core {
     const syntax::Core* written = nullptr;
@@ -69,7 +73,7 @@ class Rewriter {
   };
   struct Select {
     std::string sql;
-    std::vector<Term> columns;  // by their labels
+    std::vector<Term> columns;  // the result columns, whose SQL is their label
   };
   struct CommonTable {
     const syntax::CommonTable* written = nullptr;
@@ -82,7 +86,7 @@ class Rewriter {
     Core* core = nullptr;
     std::vector<CommonTable> tables;
   };
-  // A whole term of GROUP BY or ORDER BY.
+  // One complete term of GROUP BY or ORDER BY.
   struct Key {
     Term term;
     Item* item = nullptr;  // the column of the result that it names, if any
@@ -105,15 +109,18 @@ class Rewriter {
   [[nodiscard]] Result<std::string> compound_order_by(const syntax::Select& written,
                                                       std::span<Core> cores,
                                                       std::span<const Term> columns);
-  // The word and the expression, or nothing for null.
+  // Returns the keyword `word` and the rewritten expression, or an empty string if `expr` is null.
   [[nodiscard]] Result<std::string> clause(std::string_view word, const Expr* expr);
   [[nodiscard]] std::string new_label() { return "moldau_" + std::to_string(++labels_); }
-  // The column that holds each of these terms, and a term as that column holds it.
+  // column_for() describes a column that can hold each of these terms. stored() returns the SQL of
+  // a term in the form in which that column holds it.
   [[nodiscard]] static Term column_for(std::span<const Term> terms, bool in_box = false);
   [[nodiscard]] static std::string stored(const Term& term, const Term& column);
-  // As column_for(), for a column that may be compared. The terms then note their values for it.
+  // Like column_for(), for a column that may be compared. It changes the terms so that they report
+  // their values to the column's entry in Comparisons.
   [[nodiscard]] Term watched_column(std::span<Term> terms, bool in_box = false);
-  // `watch` is false for the columns that only the user reads.
+  // Returns the result columns of a SELECT, or of a compound of several. `watch` is false if only
+  // the user reads the columns, and nothing compares them.
   [[nodiscard]] Result<std::vector<Term>> columns_of(std::span<Core> cores, bool in_box,
                                                      bool watch);
 
@@ -132,7 +139,7 @@ class Rewriter {
   [[nodiscard]] Result<std::vector<Term>> expressions(std::span<const Expr* const> list);
   [[nodiscard]] Result<Term> operand(const Expr& expr);
   [[nodiscard]] Result<Term> prefixed(const Expr& expr);
-  // These three get the term of the first operand.
+  // The next three take the first operand, already rewritten, as `left`.
   [[nodiscard]] Result<Term> operation(const Expr& expr, Term left);
   [[nodiscard]] Result<Term> binary(const std::string& sign, const Term& left, const Term& right);
   [[nodiscard]] Result<Term> membership(const Expr& expr, const Term& left);
@@ -144,7 +151,8 @@ class Rewriter {
   Comparisons* comparisons_;
   Core* core_ = nullptr;
   With* with_ = nullptr;
-  // Those named so far in this subquery. The first within an expression holds for all of it.
+  // The collations named so far in this subquery. The first one within an expression applies to the
+  // whole expression.
   std::vector<std::string> collations_;
   std::vector<std::string> warnings_;
   std::size_t work_bytes_ = 0;

@@ -1,5 +1,6 @@
 // A decimal whose digits fit 64 bits, as those of most amounts do. A scan is twice as fast with it
-// as with Decimal, which takes over wherever a function here gives nothing. Pure.
+// as with Decimal. Wherever a function here returns nullopt, the caller falls back on Decimal.
+// Pure.
 #pragma once
 
 #include <array>
@@ -17,7 +18,8 @@ struct ShortDecimal {
   std::int64_t units = 0;
   int places = 0;
 
-  // Only of digits, with a sign before them and a point among them.
+  // Parses digits with an optional minus and an optional point. Returns nullopt for any other text,
+  // and for one that is too long.
   [[nodiscard]] static std::optional<ShortDecimal> of(std::string_view text) {
     const bool negative = text.starts_with('-');
     if (negative) text.remove_prefix(1);
@@ -38,7 +40,8 @@ struct ShortDecimal {
     return found;
   }
 
-  // One of + - * %, or else a division whose digits end.
+  // Applies one of + - * %, or divides for any other operator. Returns nullopt if the result does
+  // not fit, as a quotient with infinitely many digits never does.
   [[nodiscard, gnu::always_inline]] std::optional<ShortDecimal> computed(char operation,
                                                                          ShortDecimal other) const {
     ShortDecimal result = *this;
@@ -68,7 +71,8 @@ struct ShortDecimal {
     return fits && result.places <= kPlacesMax ? std::optional(result) : std::nullopt;
   }
 
-  // The nearest double, only if the digits have no end.
+  // Returns the nearest double to a quotient that has infinitely many digits. Returns nullopt for
+  // any other quotient, and for operands that are too large.
   [[nodiscard]] std::optional<double> endless_quotient(ShortDecimal divisor) const {
     ShortDecimal above = *this;
     if (divisor.units <= 0 || !above.widen(divisor.places) || !divisor.widen(places))
@@ -83,7 +87,7 @@ struct ShortDecimal {
     return a / b;
   }
 
-  // As that of Decimal.
+  // Returns a quotient that can be rounded to `wanted` places: see Decimal::quotient_to_round().
   [[nodiscard]] std::optional<ShortDecimal> quotient_to_round(ShortDecimal divisor,
                                                               int wanted) const {
     ShortDecimal result = *this;
@@ -96,7 +100,7 @@ struct ShortDecimal {
     return ShortDecimal{tenth / divisor.units * 10 + (rest > 0) - (rest < 0), wanted + 2};
   }
 
-  // A half away from zero.
+  // Rounds to `wanted` places. A half rounds away from zero.
   [[nodiscard]] ShortDecimal rounded(int wanted) const {
     ShortDecimal result = *this;
     std::int64_t dropped = 0;
@@ -105,7 +109,8 @@ struct ShortDecimal {
     return result;
   }
 
-  // With at least one place, within `letters`.
+  // Formats the number with at least one decimal place. The result points into `letters`.
+  // `shortest` drops trailing zeros.
   [[nodiscard]] std::string_view text(Letters& letters, bool shortest) const {
     auto size = static_cast<std::uint64_t>(units);
     if (units < 0) size = 0 - size;
@@ -122,7 +127,8 @@ struct ShortDecimal {
   }
 
  private:
-  // -1 unless the units are a power of ten, by which it divides without the processor's division.
+  // Returns n if `units` is 10 to the power of n, and -1 otherwise. Dividing by such a number needs
+  // no division instruction.
   [[nodiscard]] int zeros_behind_one() const {
     int zeros = 0;
     std::int64_t rest = units;

@@ -15,9 +15,10 @@
 
 namespace moldau::sql::internal::syntax {
 
-// Of brackets, subqueries and operators within each other.
+// How deeply brackets, subqueries and operators may be nested.
 inline constexpr int kDepthMax = 100;
-// Of the tree, in which a chain like a + b + c grows too. SQLite allows 1,000 without brackets.
+// The limit on the height of the tree, which a chain like a + b + c also adds to. SQLite allows
+// 1,000 without brackets.
 inline constexpr int kHeightMax = 1200;
 
 struct Expr;
@@ -25,7 +26,7 @@ struct Select;
 
 struct Ordering {
   const Expr* key = nullptr;
-  std::string direction;  // as " desc nulls last"
+  std::string direction;  // for example " desc nulls last"
 };
 
 struct Window {
@@ -39,7 +40,7 @@ struct Expr {
   enum class Kind : std::uint8_t {
     kLiteral,  // `word` has the text of a string
     kNull,
-    kParameter,  // or CURRENT_DATE and its kin
+    kParameter,  // also CURRENT_DATE and similar keywords
     kColumn,
     kStar,
     kPrefix,
@@ -49,24 +50,24 @@ struct Expr {
     kCase,  // the operands are in the order of the text; `word` is "of" if the first is compared
     kCast,  // `word` is the type, and the further operands are its sizes
     kCall,
-    // These begin with their first operand.
+    // In the query's text, the kinds from here on begin with their first operand.
     kOperator,
     kCollate,
     kNullTest,
-    kMatch,  // LIKE and its kin; a third operand is the escape
+    kMatch,  // LIKE and similar operators; a third operand is the escape
     kBetween,
-    kIn,  // a list of further operands, `select`, or `table`
+    kIn,  // the right side is the further operands, `select`, or `table`
   };
 
   Kind kind = Kind::kNull;
-  std::string_view text;  // as it is written
+  std::string_view text;  // the expression as the query writes it
   std::string word;       // the name or the operator in lower case, as "sum", "<=" or "not in"
   std::string schema;
   std::string table;
-  Token name;  // of a collation, a type or the table behind IN, as it is written
+  Token name;  // the name of a collation, a type or the table after IN, as written
   std::vector<const Expr*> operands;
   const Select* select = nullptr;
-  // Of a call.
+  // The next four are set only for a function call.
   bool distinct = false;
   std::vector<Ordering> order;
   const Expr* filter = nullptr;
@@ -76,16 +77,18 @@ struct Expr {
   [[nodiscard]] bool is(Kind wanted, std::initializer_list<std::string_view> words) const;
   [[nodiscard]] bool is_string() const { return kind == Kind::kLiteral && text.starts_with('\''); }
   [[nodiscard]] bool is_arrow() const { return is(Kind::kOperator, {"->", "->>"}); }
-  // Whether it is a column with the name of one that topics have.
+  // Whether this is a column whose name is one of the columns that every topic has.
   [[nodiscard]] bool is_topic_column() const;
   [[nodiscard]] const Expr& unbracketed() const;
-  // The operands, and the expressions of a call's ORDER BY, FILTER and OVER. No subquery's.
+  // Returns the operands, and the expressions of a call's ORDER BY, FILTER and OVER. It does not
+  // descend into subqueries.
   [[nodiscard]] std::vector<const Expr*> children() const;
-  // The operands that are paths into JSON, if this is an arrow or a function of JSON.
+  // Returns the operands that are JSON paths, if this is ->, ->> or a JSON function.
   [[nodiscard]] std::vector<const Expr*> json_paths() const;
 };
 
-// Whether they are equal but for brackets, the case of names, and a table's name that one omits.
+// Whether two expressions are equal, ignoring brackets, the case of names, and a table's name that
+// one of them omits.
 [[nodiscard]] bool same_expression(const Expr& left, const Expr& right);
 
 // A column of a result.
@@ -96,28 +99,30 @@ struct Item {
 
 // A table of FROM.
 struct Source {
-  std::string join;  // before it, as "," or "left join"; empty for the first
+  // The join operator before the table, like "," or "left join"; empty for the first.
+  std::string join;
   bool natural = false;
-  bool bracket = false;  // it stands for a join in brackets, whose tables come just before it
+  // This entry stands for a join in brackets, whose tables come just before it.
+  bool bracket = false;
   std::string schema;
   Token name;
-  const Expr* call = nullptr;  // as json_each(b.value)
+  const Expr* call = nullptr;  // set for a table-valued function like json_each(b.value)
   const Select* select = nullptr;
   Token alias;
   const Expr* on = nullptr;
   std::vector<std::string> using_names;
 
-  // By which the query's columns name it.
+  // Returns the name by which the query's columns refer to this table.
   [[nodiscard]] const Token& own_name() const {
     return alias.kind != Token::Kind::kEnd ? alias : name;
   }
 };
 
-// A SELECT or VALUES, without what UNION and its kin add.
+// One SELECT or VALUES. UNION, INTERSECT and EXCEPT combine several of these.
 struct Core {
-  std::string compound;  // before it, as "union all"; empty for the first
+  std::string compound;  // the operator before this part, like "union all"; empty for the first
   bool distinct = false;
-  std::vector<std::vector<const Expr*>> rows;  // of VALUES
+  std::vector<std::vector<const Expr*>> rows;  // the rows of VALUES; empty for a SELECT
   std::vector<Item> items;
   std::vector<Source> sources;
   const Expr* where = nullptr;
@@ -129,7 +134,7 @@ struct Core {
 struct CommonTable {
   Token name;
   std::vector<std::string> column_names;
-  std::string hint;  // as " not materialized"
+  std::string hint;  // for example " not materialized"
   const Select* select = nullptr;
 };
 
@@ -141,7 +146,8 @@ struct Select {
   const Expr* offset = nullptr;
 };
 
-// It owns all nodes, each behind those within it. So a rule that needs no context is a plain loop.
+// The Tree owns all nodes, and stores each after the nodes that it contains. So a rule that needs
+// no context is a plain loop.
 struct Tree {
   Tree() = default;
   Tree(Tree&&) = default;
@@ -156,9 +162,10 @@ struct Tree {
   [[nodiscard]] bool has_join(std::initializer_list<std::string_view> words) const;
 };
 
-// The query is the last of the tree's selects. The error says what is not understood.
+// Parses a query, whose root is then the last of the tree's `selects`. The error says what is not
+// understood.
 [[nodiscard]] Result<Tree> parse_query(std::string_view sql);
-// The expression is the last of the tree's expressions.
+// Parses an expression, whose root is then the last of the tree's `expressions`.
 [[nodiscard]] Result<Tree> parse_expression(std::string_view sql);
 
 }  // namespace moldau::sql::internal::syntax

@@ -1,5 +1,7 @@
-// An expression of a rewritten query, and what operators and functions make of such. Its SQL can
-// be had only in a Form (typed.h), so each use has to say what it needs of the value. Pure.
+// A Term is one expression of a rewritten query (rewrite.h). The functions below combine terms as
+// SQL's operators and functions do. A term gives out its SQL only in a Form (typed.h), so each use
+// has to say what it needs of the value. A "box" is typed.h's text encoding of a value whose type
+// SQLite lacks, and a "loose" value is one in Form::kLoose. Pure.
 #pragma once
 
 #include <cstdint>
@@ -13,58 +15,62 @@
 namespace moldau::sql::internal {
 
 struct Term {
-  // Any may be NULL too.
+  // Which values the expression can have. Each kind also allows NULL.
   enum class Holds : std::uint8_t {
     kInteger,
     kBytes,  // a key, a value or other text that equals only the same bytes
     kPlain,  // any value of SQLite's own
     kTyped,
   };
-  // What SQLite would give the expression as it was written. A function's result has none.
+  // The type affinity that SQLite would give the original expression. A function's result has none.
   enum class Affinity : std::uint8_t { kNone, kBlob, kText, kNumeric };
-  // What the query's text tells of the values.
+  // Where the values come from, as far as the query's text shows.
   enum class Origin : std::uint8_t {
     kOther,
     kLiteral,
     kValue,     // a record's whole value
-    kText,      // of || or a function of text
-    kTimeText,  // of a function of dates
+    kText,      // the result of || or of a text function
+    kTimeText,  // the result of a date function
   };
-  // Of a point in time.
+  // The unit of a number that is a point in time.
   enum class Unit : std::uint8_t {
     kNone,
     kSeconds,
     kMilliseconds,
     kJulianDays,
-    kDerived,  // as timestamp / 60000
+    kDerived,  // computed from a time, like timestamp / 60000
   };
 
   Holds holds = Holds::kPlain;
-  // SQLite's own expression; for kTyped, the arguments of `maker` behind the form.
+  // The SQL of the expression. If `maker` is set, this holds only the arguments of that function,
+  // without the first one, which is the form.
   std::string sql;
-  std::string_view maker;   // empty if `sql` is the loose value itself
-  std::string to_round;     // in place of `sql` if the query rounds this, and it has a quotient
-  int chained = 0;          // operators in `sql`, if `maker` computes
+  // The SQL function that makes the value; empty if `sql` is the loose value itself.
+  std::string_view maker;
+  // Replaces `sql` if the term has a division and the query rounds the result.
+  std::string to_round;
+  int chained = 0;          // the number of operators in `sql`, if `maker` does arithmetic
   bool boxed = false;       // the loose value has Form::kBoxed
   bool small = false;       // a literal: NULL, a truth, or an integer below 2^52
   bool quoted = false;      // a literal: text or a blob
   bool canonical = false;   // equal values have equal bytes, which sort as the values do
-  bool cuts = false;        // a call that warns if it drops the fraction of a second
+  bool cuts = false;        // the term is a call that warns if it drops the fraction of a second
   bool whole_time = false;  // a time without the fraction of a second
   Affinity affinity = Affinity::kNone;
-  std::string collation;  // that the query names
-  bool collates = false;  // in this expression, and not in a subquery that it comes from
-  std::string name;       // of a bare column
-  // For Comparisons.
-  std::string_view written;  // in the query
-  std::size_t seen = 0;      // its entry there, once it is watched
-  bool notes = false;        // its SQL notes each value in that entry
+  std::string collation;  // the collation that the query names, or empty
+  // COLLATE stands in this expression, and not in a subquery that it comes from.
+  bool collates = false;
+  std::string name;  // the column's name, if the term is a bare column
+  // The next fields serve Comparisons, which watches the values that a query compares.
+  std::string_view written;  // the original text in the query
+  std::size_t seen = 0;      // the term's entry in Comparisons; 0 until it is watched
+  bool notes = false;        // the term's SQL reports each value to that entry
   Origin origin = Origin::kOther;
   Unit unit = Unit::kNone;
-  bool constant = false;        // it is computed from literals alone, or is the present
-  bool may_be_numeric = false;  // some part of its UNION has that affinity
-  std::string_view divisor;     // as it is written, if the last operator is /
-  // Of a row, as in (a, b), and the subquery that they are columns of, if any.
+  bool constant = false;        // the term is computed from literals alone, or is the current time
+  bool may_be_numeric = false;  // some part of the term's UNION has numeric affinity
+  std::string_view divisor;     // the divisor's original text, if the last operator is /
+  // For a row value like (a, b): its elements, and the subquery that they are columns of, if any.
   std::vector<Term> parts;
   std::string parts_from;
 
@@ -81,41 +87,46 @@ struct Term {
 
   [[nodiscard]] bool is_typed() const { return holds == Holds::kTyped; }
   [[nodiscard]] std::string in(Form form) const;
-  // For an operation that is not known to be exact: it warns of a decimal or an instant.
+  // Returns the SQL for an operand of an operation that is not known to be exact. That SQL warns if
+  // the value is a decimal or a point in time.
   [[nodiscard]] std::string inexact(std::string_view operation) const;
   [[nodiscard]] std::string ordered() const;
   [[nodiscard]] std::string grouped() const;
-  // The value itself, for SQLite to compare: in a box, or under the query's collation.
+  // These two return SQL for the value itself, for SQLite to compare: in a box, or under the
+  // collation that the query names.
   [[nodiscard]] std::string in_box() const;
   [[nodiscard]] std::string collated() const;
   [[nodiscard]] Term bracketed() const;
-  // Without the warning of `cuts`, for a use in which the fraction does not count.
+  // Returns the term without the warning of `cuts`, for a use in which the fraction of a second
+  // does not matter.
   [[nodiscard]] Term cut_as_meant() const;
-  // Without the warning of a remainder, if this is a quotient.
+  // Returns the term without the warning that an integer division drops a remainder.
   [[nodiscard]] Term whole_as_meant() const;
   [[nodiscard]] bool has_whole_seconds() const;
-  // Takes the origin and the unit in which the terms agree, unless they are NULL.
+  // Takes over the origin and the unit on which all the terms agree. Terms that are the literal
+  // NULL are ignored.
   void inherit_from(std::span<const Term> terms);
 };
 
-// Adds an element to a list with commas.
+// Appends an element to a comma-separated list.
 void append_listed(std::string& list, std::string_view element);
 
 // --- Comparisons ---------------------------------------------------------------------------------
 // Each of these adds what it compares to the Comparisons.
 
 enum class Asked : std::uint8_t { kEquality, kOrder, kDifference };
-// Operands that SQLite compares as the values should be compared.
+// The SQL of two operands, in a form in which SQLite's own comparison gives the right result.
 struct Sides {
   std::string left;
   std::string right;
 };
 [[nodiscard]] Sides sides_of(Comparisons& comparisons, const Term& left, const Term& right,
                              Asked asked);
-// For =, by which tables are joined.
+// Returns the SQL of left = right, written so that SQLite can still use an index for a join.
 [[nodiscard]] std::string equality_of(Comparisons& comparisons, const Term& left,
                                       const Term& right);
-// For IN, BETWEEN and CASE. If it can be, the left side is the same for all.
+// Returns the operands for comparing `left` with each of `others`, as IN, BETWEEN and CASE do.
+// Where possible, all pairs have the same left side.
 [[nodiscard]] std::vector<Sides> sides_of(Comparisons& comparisons, const Term& left,
                                           std::span<const Term> others, Asked asked);
 [[nodiscard]] bool have_one_left(std::span<const Sides> all);
@@ -126,19 +137,22 @@ struct TermCall {
   std::string name;  // in lower case
   std::vector<Term> arguments;
   bool distinct = false;
-  std::string end = ")";  // with ORDER BY before the bracket, and FILTER and OVER behind it
+  // The SQL after the arguments: ORDER BY, the closing bracket, FILTER and OVER.
+  std::string end = ")";
 };
 
 [[nodiscard]] Term computed_term(const Term& left, char operation, const Term& right);
-// Text that `sql` makes of `sources`. If one of them equals only the same bytes, so does this.
+// Returns the term for text that `sql` computes from `sources`. If one of the sources compares byte
+// by byte (Holds::kBytes), so does the result.
 [[nodiscard]] Term text_term(std::string sql, std::span<const Term> sources);
 [[nodiscard]] Term field_term(const Term& document, const Term& path);
-// `type` is in lower case, and `sizes` are the numbers in brackets behind it.
+// Returns the term for a CAST. `type` is in lower case, and `sizes` are the numbers in brackets
+// after it.
 [[nodiscard]] Term cast_term(const Term& value, const std::string& type,
                              std::span<const Term> sizes);
 [[nodiscard]] Term called_term(Comparisons& comparisons, const TermCall& call);
-// An expression that gives one of `choices` unchanged. `around` has the text before each of them,
-// and that behind the last.
+// Returns the term for an expression that yields one of `choices` unchanged, as CASE does. `around`
+// has the SQL before each choice, and then the SQL after the last.
 [[nodiscard]] Term chosen_term(std::span<const Term> choices, std::span<const std::string> around);
 
 }  // namespace moldau::sql::internal

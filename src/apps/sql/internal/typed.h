@@ -1,6 +1,7 @@
-// Values of types that SQLite lacks. One travels through a query in a box: a text of kBoxMark, its
-// Kind and its own text. The rewritten query (rewrite.h) asks for each value in the Form that its
-// use needs, so no box reaches an operator or function that does not know it.
+// Values of types that SQLite lacks, such as exact decimals. Such a value travels through a query
+// in a "box": a text that consists of kBoxMark, the value's Kind, and the value as text. The
+// rewritten query (rewrite.h) asks for each value in the Form that its use needs, so no box reaches
+// an operator or function that does not know boxes.
 #pragma once
 
 #include <cstdint>
@@ -11,58 +12,60 @@
 
 namespace moldau::sql::internal {
 
-// No UTF-8 has it. Other text that begins with it gets a box too.
+// The first byte of a box. Valid UTF-8 never has it. Other text that begins with it is boxed too.
 inline constexpr char kBoxMark = '\xff';
-// Compares values of Form::kBoxed as their sort keys.
+// The collation that compares values of Form::kBoxed by their sort keys.
 inline constexpr std::string_view kBoxCollation = "moldau_boxed";
-// Takes for equal all boxes whose values BINARY, NOCASE or RTRIM take for equal.
+// The collation under which two boxes are equal if their values are equal under any of BINARY,
+// NOCASE and RTRIM.
 inline constexpr std::string_view kCoarseBoxCollation = "moldau_boxed_coarse";
 
 enum class Kind : char {
   kNull = 0,
   kBlob = 1,
   kText = 't',
-  kInteger = 'i',   // of 64 bits
-  kDecimal = 'd',   // or a longer integer
-  kFraction = 'f',  // a decimal that comes of no record's, as 1.0 * count(*); it may be rounded
-  kReal = 'r',      // a double, which has been rounded
+  kInteger = 'i',  // a 64-bit integer
+  kDecimal = 'd',  // an exact decimal, or an integer beyond 64 bits
+  // A decimal that derives from no record's decimal, like 1.0 * count(*); it may be rounded.
+  kFraction = 'f',
+  kReal = 'r',  // a double, which has been rounded
   kBoolean = 'b',
   kContainer = 'c',  // a field's array or object
-  kJson = 'j',       // what a function of JSON gave
+  kJson = 'j',       // the result of a JSON function
 };
 
 enum class Form : std::uint8_t {
-  // Typed::unboxed() reads these.
+  // The next three forms may be boxes, and are read with Typed::unboxed().
   kLoose,    // in a box only if SQLite has no such type
   kBoxed,    // each number in a box, since a collation sees only text
   kNumeric,  // as kLoose, and text that is a number as that number
-  // These are SQLite's own values.
+  // The remaining forms are ordinary SQLite values.
   kSortKey,  // equal and ordered as the values are
-  kPlain,    // right for typeof(), and beside an integer below 2^52
+  kPlain,    // right for typeof(), and for comparing with an integer below 2^52
   kTruth,    // a condition; it warns of text that is no number
   kText,     // a decimal as its digits; it warns of true and false
   kJson,     // an argument of json_object()
-  // These warn of a value for which they are not exact.
+  // The remaining forms warn of a value that they cannot represent exactly.
   kBesideInteger,
   kDouble,
   kTruncated,
   kWhole,
-  kSearched,     // by LIKE, substr() and their kin
-  kBesideBytes,  // for = with a key
+  kSearched,     // for LIKE, substr() and similar functions
+  kBesideBytes,  // for testing equality with a key
   kDistance,     // for the RANGE of a window; an instant as seconds
 };
 
 struct Typed {
   Kind kind = Kind::kNull;
   std::string_view text;     // may be empty for kInteger and kReal
-  std::int64_t integer = 0;  // also of kBoolean
+  std::int64_t integer = 0;  // the value of kInteger and of kBoolean
   double real = 0;
 
-  // A value of SQLite's own.
+  // plain() reads an ordinary SQLite value. unboxed() also decodes a box.
   [[nodiscard]] static Typed plain(sqlite3_value* value);
   [[nodiscard]] static Typed unboxed(sqlite3_value* value);
   [[nodiscard]] static Typed unboxed(std::string_view text);
-  // `text` is a number and nothing else.
+  // Makes a value from `text`, which must be a number and nothing else.
   [[nodiscard]] static Typed number(std::string_view text, Kind kind = Kind::kDecimal);
 
   [[nodiscard]] bool is_decimal() const {
@@ -74,8 +77,8 @@ struct Typed {
   }
 };
 
-// How a query uses a value. As one integer, it is the first argument of each function that gives a
-// typed value.
+// How a query uses a value. code() packs this into one integer, which is the first argument of each
+// SQL function that returns a typed value.
 struct Use {
   Form form;
   std::size_t seen;  // the entry of Comparisons that notes the value; 0 for none
@@ -89,16 +92,17 @@ struct Use {
   return {static_cast<Form>(code & 0xff), code >> 8};
 }
 
-// Makes results of typed values.
+// Converts typed values to the Form that a query asks for, as the results of SQL functions.
 class Forms {
  public:
   explicit Forms(Functions& functions) : functions_(&functions) {}
 
-  // The collations, moldau_as(form, loose), moldau_from(form, plain), moldau_text(plain) and
-  // moldau_inexact(operation, loose). It then has to outlive the connection.
+  // Registers the collations and the SQL functions moldau_as(form, loose), moldau_from(form,
+  // plain), moldau_text(plain) and moldau_inexact(operation, loose). This object must then outlive
+  // the SQLite connection.
   [[nodiscard]] Result<void> install();
   void give(sqlite3_context* result, Use use, const Typed& value);
-  // Once for each `what`, which follows the value in the sentence.
+  // Gives a warning that consists of the value followed by `what`, once for each `what`.
   void warn(const Typed& value, std::string_view what);
   void warn_of_no_number(const Typed& value);
 
@@ -114,10 +118,11 @@ class Forms {
   [[nodiscard]] int compare_coarsely(std::string_view left, std::string_view right);
 
   Functions* functions_;
-  // Kept for their memory.
+  // Scratch buffers, kept to avoid allocations.
   std::string made_;
   std::string other_;
-  // max() compares each value with the greatest so far.
+  // The last left operand and its sort key. They are cached because max() compares each value with
+  // the greatest so far.
   std::string last_left_;
   std::string last_left_key_;
 };

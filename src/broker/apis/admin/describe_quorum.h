@@ -1,5 +1,5 @@
-// The handler of DescribeQuorum on a controller. With wire::kClockTag the request is a node's
-// report of its clock instead, and gets only a verdict.
+// Handles DescribeQuorum on a controller. A request with wire::kClockTag is instead a node's report
+// of its clock, and its response holds only the controller's judgement of that clock.
 #pragma once
 
 #include "rt/task.h"

@@ -1,5 +1,6 @@
-// The audit entries of the changes that the controller refuses for residency, or to protect the
-// audit trail. Its core knows no caller, so they are read from its responses. Loop 0.
+// Writes audit entries for the changes that the controller rejects because of a data residency
+// rule, or to protect the audit trail. The controller's core does not know the caller, so the
+// rejections are read from its responses. Loop 0.
 #pragma once
 
 #include "controller_server/controller_answers.h"

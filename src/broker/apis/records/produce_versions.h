@@ -1,4 +1,5 @@
-// The versions of Produce that both leaders and the gateway tell apart.
+// The versions of Produce that both leaders and the gateway treat specially: the first that names
+// topics by id, and the first whose response can name the current leader.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,6 @@
-// What a fetch is charged for the partitions of its session, which it need not name. Many fetches
-// may use one session at a time, and outlive it. On the loop of the connection.
+// Counts memory against the request budget for the partitions of a fetch session, which a fetch
+// serves without naming them. Each fetch is charged separately, because many fetches may use one
+// session at a time, and outlive it. Runs on the loop of the connection.
 #pragma once
 
 #include <cstddef>
@@ -11,7 +12,8 @@
 
 namespace moldau::broker {
 
-// Quiet partitions count too: they may wake while the fetch waits.
+// Charges a fetch for its whole session: see charge_session(). Idle partitions count too, since
+// they may get records while the fetch waits.
 [[nodiscard]] inline std::optional<Answer> charge_fetch_session(ApiContext& shard,
                                                                 const Request& request,
                                                                 std::int32_t session_id) {

@@ -1,5 +1,7 @@
-// Brokers write dead letters with their own rights, of topics that are not known when somebody
-// orders them. So the controller notes that principal, and each batch needs its rights.
+// Authorization for the dead-letter topics of share groups. A user "orders letters" by setting a
+// group's dead-letter settings. Brokers then write the dead letters with their own rights, from
+// source topics that are not known at that time. So the controller records that principal as the
+// setting's "author", and each batch of dead letters is checked against the author's rights.
 #pragma once
 
 #include <string>
@@ -13,13 +15,15 @@ namespace moldau::broker {
 class ApiContext;
 class BrokerServices;
 
-// Adds the caller's name to each change of a group's dead letters, in either kind of AlterConfigs.
-// `image` is the controller's. Loop 0.
+// Adds the caller's name to each change of a group's dead-letter settings, in AlterConfigs or
+// IncrementalAlterConfigs. `image` is the controller's. Loop 0.
 template <class AlterRequest>
 void sign_letter_orders(const BrokerServices& broker, const metadata::Image& image,
                         const RequestContext& context, AlterRequest& request);
 
-// Why one of the authors may not have letters of the topic, as a clause; empty when all may.
+// Returns why one of the authors may not get dead letters from the topic `source`, as a sentence
+// fragment, or an empty string if all may. `copies` says that the letters include the records,
+// which needs Read on the topic and not only Describe.
 [[nodiscard]] std::string letter_order_refusal(const ApiContext& shard,
                                                const config::Values& authors,
                                                const base::TopicName& source, bool copies);

@@ -1,4 +1,5 @@
-// txn::kMustAbort in the words of a client. Any loop.
+// Translates txn::kMustAbort, which says that a promotion has cost a producer its transaction, into
+// an error code that the client handles. Any loop.
 #pragma once
 
 #include "server/request_context.h"
@@ -6,8 +7,9 @@
 
 namespace moldau::broker {
 
-// `abortable` is the error of the API after which a producer aborts and goes on. Kafka Streams ends
-// its thread at such an error, and recovers from being fenced. Other errors stay as they are.
+// Replaces txn::kMustAbort with `abortable`, the API's error after which a producer aborts and
+// continues. Kafka Streams gets INVALID_PRODUCER_EPOCH instead: it ends its thread at an abortable
+// error, but recovers from being fenced. Other errors are returned unchanged.
 [[nodiscard]] inline wire::ErrorCode abort_error_for(const RequestContext& context,
                                                      wire::ErrorCode error,
                                                      wire::ErrorCode abortable) {

@@ -1,6 +1,8 @@
-// A job without members may read its group's offsets at a mirror, and the link may replace them
-// afterwards. No rebalance tells it of that, so its transaction has to fail. This is soft state: a
-// new coordinator trusts no reading of an older topic, which costs a job an abort. One loop.
+// A transactional job that is not a group member may fetch its group's offsets for a mirror topic,
+// and the cluster link may replace those copied offsets afterwards. No rebalance informs the job of
+// that, so its transaction has to fail. CopyReaders tracks which copied offsets were fetched. This
+// is soft state: a new coordinator does not know who fetched the offsets of a topic that existed
+// before it took over, which costs a job one abort. One loop.
 #pragma once
 
 #include <cstddef>
@@ -20,15 +22,19 @@ struct Shard;
 
 class CopyReaders {
  public:
-  // When the coordinator has loaded its log.
+  // Call this when the coordinator has loaded its log.
   void begin(const DurableState& durable, const metadata::Image& image);
-  // Somebody may have read an offset of it that has no reading here.
+  // Notes that a client may have fetched the group's offset for this partition without that fetch
+  // being tracked here.
   void doubt(const base::GroupId& group, const base::TopicPartition& partition);
-  // For a fetch of stable offsets. Only one that names its partitions can be a consumer's.
+  // Records an OffsetFetch that requires stable offsets. A request that does not name its
+  // partitions is ignored, because it cannot be a consumer's.
   void fetched(const Shard& shard, const OffsetFetchRequestGroup& request);
-  // False when the job may have begun at other offsets than the copies that it would replace.
+  // Returns false if the commit must be rejected, because the job may have started from other
+  // offsets than the copied ones that it would replace.
   [[nodiscard]] bool admit(const Shard& shard, const wire::TxnOffsetCommitRequest& request);
-  // A refusal holds for its producer until this, since its response may get lost.
+  // Notes that the producer's transaction was aborted. Until then admit() keeps rejecting a
+  // producer that it has rejected once, since the error response may get lost.
   void aborted(base::ProducerId producer);
 
  private:
@@ -37,10 +43,11 @@ class CopyReaders {
     base::Offset copy;
   };
   struct Reading {
-    std::optional<base::Offset> served;  // by the last fetch
+    std::optional<base::Offset> served;  // the offset that the last fetch got
     bool differed = false;  // an earlier fetch got another offset, and that may have been the job's
     std::optional<Refusal> refusal;
-    std::optional<base::Offset> aborted_at;  // the copy of the last refusal that has ended
+    // The copied offset at the last rejection whose transaction has ended.
+    std::optional<base::Offset> aborted_at;
   };
 
   Reading& reading(const Shard& shard, const base::GroupId& group,
@@ -49,12 +56,16 @@ class CopyReaders {
   [[nodiscard]] bool knows_all_readers(const metadata::Image& image, const base::GroupId& group,
                                        const base::TopicPartition& partition) const;
 
-  metadata::PersistentMap<std::string, base::TopicId> older_topics_;  // than this coordinator
+  // The topics that existed when this coordinator took over.
+  metadata::PersistentMap<std::string, base::TopicId> older_topics_;
   bool loaded_groups_ = false;
-  std::vector<bool> doubted_;  // by a hash, whose collision costs an abort; empty while none is set
-  // At most twice as many as there were copied offsets at the last sweep, and one more.
+  // The set of the groups and partitions given to doubt(), with one bit for each hash value. A
+  // collision costs an abort. The vector is empty while no bit is set.
+  std::vector<bool> doubted_;
+  // What was fetched, by group and partition. It has at most twice as many entries as there were
+  // copied offsets at the last sweep of stale entries, plus one.
   std::map<base::GroupId, std::map<base::TopicPartition, Reading>> readings_;
-  std::size_t room_ = 0;  // until the next sweep
+  std::size_t room_ = 0;  // how many more uses of `readings_` may come before the next sweep
   bool has_refusals_ = false;
 };
 

@@ -1,7 +1,8 @@
-// Offsets are stored under the name of their topic, and count only while that very topic exists.
-// Every reader asks here, because a coordinator may fail before it has removed those of a deleted
-// topic. The image cannot be too old for that: a predecessor took an offset by an image in which it
-// still led, and this coordinator gets the newest image before each request. Pure; one loop.
+// Committed offsets are stored under the name of their topic, but count only while the topic with
+// the same id exists. Every reader of offsets checks that here, because a coordinator may fail
+// before it has removed the offsets of a deleted topic. The metadata image cannot be too old for
+// the check: the previous coordinator accepted an offset under an image in which it still led, and
+// this coordinator gets the newest image before each request. Pure; one loop.
 #pragma once
 
 #include <algorithm>
@@ -12,19 +13,21 @@
 
 namespace moldau::coord {
 
-// Valid until the shard's image changes.
+// The topic that currently has a given name. The object is valid until the shard's image changes.
 class PresentTopic {
  public:
   PresentTopic(const Shard& shard, const base::TopicName& name)
       : id_(shard.image->topic_names().find(name.view())),
         id_at_load_(shard.topics_at_load ? shard.topics_at_load->find(name.view()) : nullptr) {}
 
-  // Records of older versions have the id zero.
+  // Whether a stored topic id is this topic's. Records of older versions have the id zero, which
+  // stands for the topic that had the name when the coordinator loaded its log.
   [[nodiscard]] bool is(const base::TopicId& stored) const {
     const base::TopicId* meant = stored.is_zero() ? id_at_load_ : &stored;
     return id_ != nullptr && meant != nullptr && *meant == *id_;
   }
-  // Null unless there is a committed offset of this topic.
+  // Returns the committed offset in `offsets`, or null if there is none or it belongs to an earlier
+  // topic of the same name.
   [[nodiscard]] const CommittedOffset* committed(const PartitionOffsets* offsets) const {
     const bool counts =
         offsets != nullptr && offsets->committed && is(offsets->committed->topic_id);
@@ -40,7 +43,8 @@ class PresentTopic {
   const base::TopicId* id_at_load_;
 };
 
-// The latest state; null when the group has no offset there that counts.
+// Returns the group's latest committed offset for the partition, or null if it has none for the
+// topic that currently has this name.
 [[nodiscard]] inline const CommittedOffset* present_offset(const Shard& shard,
                                                            const base::GroupId& group,
                                                            const base::TopicName& topic,

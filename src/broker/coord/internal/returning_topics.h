@@ -1,6 +1,7 @@
-// A topic that this cluster has written before is promoted again. The members that have followed it
-// to the other cluster are still in their groups here, until their sessions end. They must neither
-// keep their own newer offsets out, nor stand in their own way when they return. One loop.
+// Handles consumer groups when a topic that this cluster wrote before is promoted here again (a
+// failback). The members that followed the topic to the other cluster are still in their groups
+// here, until their sessions expire. These stale members must not block the link's copy of their
+// newer offsets, nor block the same consumers from rejoining. One loop.
 #pragma once
 
 #include "base/ids.h"
@@ -9,15 +10,18 @@
 
 namespace moldau::coord {
 
-// Whether a link's copy of an offset counts although the group has members here.
+// Whether an offset that a cluster link has copied is accepted although the group has members here.
 [[nodiscard]] bool returns_with_topic(const Shard& shard, const base::GroupId& group,
                                       const base::TopicPartition& partition, base::Offset copied);
 
-// Members of the classic protocol return under other ids. Those that send no heartbeat soon go.
+// Shortens the sessions of a classic group's members, so that those which send no heartbeat soon
+// expire. Consumers of the classic protocol return under new member ids.
 void doubt_members(Shard& shard, const base::GroupId& group, base::Instant now);
 
-// A group that has committed nothing meanwhile gets no copy, and its static members must not be
-// fenced either. Call it before the shard takes the `next` image.
+// Flags as possibly stale the members of each group that has static members and subscribes to a
+// topic whose role changes in `next`. A group that has committed nothing meanwhile gets no copied
+// offset, but its static members must not be fenced either. Call this before the shard takes the
+// `next` image.
 void doubt_static_members(Shard& shard, const metadata::Image& next);
 
 }  // namespace moldau::coord

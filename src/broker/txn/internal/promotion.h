@@ -1,8 +1,9 @@
-// What a promotion means for the requests of a transactional producer. Functions of values.
+// What the promotion of mirror topics means for the requests of a transactional producer. Pure
+// functions.
 //
-// Transactional ids are not copied between clusters. A producer that arrives from the former writer
-// ends its transaction as the promoted topics have it, and gets a producer id of this cluster. So
-// only one cluster ever coordinates a producer id.
+// Transactional ids are not copied between clusters. A producer that arrives from the cluster that
+// wrote the topics before ends its transaction with the outcome that the promoted topics show, and
+// gets a producer id of this cluster. So only one cluster ever coordinates a producer id.
 #pragma once
 
 #include <optional>
@@ -11,8 +12,9 @@
 
 namespace moldau::txn {
 
-// Nothing when decide() applies. EndTxn tells no timeout, so an id that it creates gets
-// `timeout_max` unless the source has told one.
+// Decides a request that a promotion affects. Returns nullopt if the ordinary decide() applies.
+// EndTxn carries no timeout, so a transactional id that it creates gets `timeout_max`, unless the
+// source cluster has reported one.
 [[nodiscard]] std::optional<Verdict> decide_at_promotion(const Transaction* known,
                                                          const Request& request,
                                                          const Circumstances& at,

@@ -1,4 +1,4 @@
-// Decides whether a PushTelemetry request is taken, and decompresses it. Pure; any thread.
+// Decides whether a PushTelemetry request is accepted, and decompresses it. Pure; any thread.
 #pragma once
 
 #include <cstddef>
@@ -13,12 +13,14 @@
 namespace moldau::telemetry {
 
 struct PushConditions {
-  std::size_t bytes_max = 0;                 // before and after decompression
-  std::optional<base::Duration> since_last;  // push that was taken
-  bool terminated = false;                   // that push said that it was the last
+  std::size_t bytes_max = 0;  // the size limit, both before and after decompression
+  // The time since the client's last accepted push, if any.
+  std::optional<base::Duration> since_last;
+  bool terminated = false;  // the last accepted push had the terminating flag
 };
 
-// The metrics as OTLP, in memory of their own. Their content is not checked.
+// Returns the push's metrics as OTLP bytes in a buffer of their own, or the error code for the
+// response. The content of the metrics is not checked.
 [[nodiscard]] std::expected<base::SharedBytes, wire::ErrorCode> open_push(
     const wire::PushTelemetryRequest& push, const Terms& terms, const PushConditions& conditions);
 

@@ -15,20 +15,21 @@
 
 namespace moldau::telemetry {
 
-// As in Kafka, a longer interval.ms counts as this one.
+// The default push interval. As in Kafka, a longer interval.ms is capped at this value.
 inline constexpr base::Milliseconds32 kIntervalDefault{300'000};
-// A label that could cost a pattern more does not match it. A client id may have 32 KB.
+// The work limit for matching one label against a pattern. A label that could take more steps
+// counts as not matching. A client id may have 32 KB.
 inline constexpr std::uint64_t kMatchStepsMax = 20'000'000;
 
-// What is known of a client, by the names of KIP-714. Subscriptions match the labels, and records
-// have them as headers. The names are constants.
+// The attributes of a client, by the names of KIP-714. Subscriptions match these labels, and the
+// records of pushed metrics have them as headers. The keys are string constants.
 using Labels = std::map<std::string_view, std::string>;
 
 struct Subscription {
   std::string name;
   std::vector<std::string> metrics;
   base::Milliseconds32 interval = kIntervalDefault;
-  std::map<std::string, std::string> patterns;  // by label
+  std::map<std::string, std::string> patterns;  // the pattern that each label must match
 
   friend bool operator==(const Subscription&, const Subscription&) = default;
 };
@@ -36,7 +37,8 @@ struct Subscription {
 [[nodiscard]] Subscription read_subscription(std::string name,
                                              const metadata::ConfigValues& values);
 [[nodiscard]] std::vector<Subscription> subscriptions_in(const metadata::Image& image);
-// The controller takes Java's patterns, as Kafka does, and RE2 lacks some. Empty if it has these.
+// Returns why the subscription's patterns cannot be used, or an empty string if they can. The
+// controller accepts Java's regular expressions, as Kafka does, and RE2 lacks some of their syntax.
 [[nodiscard]] std::string why_unusable(const Subscription& subscription);
 
 // The sum of the subscriptions that match a client.
@@ -44,11 +46,13 @@ struct Terms {
   std::set<std::string> metrics;
   base::Milliseconds32 interval = kIntervalDefault;
 
-  // The same on every broker, so a client may push to another one than it has asked.
+  // Returns the subscription id. It is the same on every broker, so a client may push to another
+  // broker than the one that it asked.
   [[nodiscard]] std::int32_t id() const;
 };
 
-// Compiles the patterns, so it belongs on a worker.
+// Combines the subscriptions that match a client. It compiles the patterns, so call it on a worker
+// thread.
 [[nodiscard]] Terms terms_for(std::span<const Subscription> subscriptions, const Labels& client);
 
 }  // namespace moldau::telemetry

@@ -1,5 +1,6 @@
-// PushWriter queues the pushes of clients, and appends them to their topic as the node. It drops
-// what finds no room or cannot be written in time, so no client waits for the topic. Loop 0.
+// PushWriter queues the metrics that clients push, and appends them to the client metrics topic
+// with the node's own rights. It drops a push that finds no room in the queue or cannot be written
+// in time, so no client waits for the topic. Loop 0.
 #pragma once
 
 #include <chrono>
@@ -18,7 +19,7 @@
 namespace moldau::broker {
 
 inline constexpr std::int64_t kQueuedPushBytesMax = std::int64_t{32} << 20;
-// Longer than a change of leader takes.
+// How long a push may wait to be written. This is longer than a change of leader takes.
 inline constexpr base::Duration kPushAgeMax = std::chrono::seconds(30);
 
 struct TakenPush {
@@ -29,7 +30,7 @@ struct TakenPush {
   base::Instant came;
   base::Timestamp timestamp;
 
-  // At least what it takes in memory, or in a batch.
+  // Returns an upper bound of the push's size, in memory or in a batch.
   [[nodiscard]] std::size_t bytes() const;
 };
 
@@ -37,7 +38,7 @@ class PushWriter {
  public:
   explicit PushWriter(BrokerServices& broker);
 
-  // Never waits. It is a task for rt::call().
+  // Queues a push, and never waits. It returns a task only so that rt::call() can run it.
   rt::Task<> add(TakenPush push);
   // Waits a short time for the queue to empty.
   rt::Task<> flush();

@@ -1,5 +1,7 @@
-// A balancer that is turned to another cluster keeps its open connections. So a producer that keeps
-// failing here, because its topics have another writer, is handed back. The loop of the connection.
+// A load balancer that is redirected to another cluster keeps its open connections. So when a
+// producer keeps failing here because another cluster now writes its topics, MovedTopics closes the
+// connection, and the producer connects through the load balancer again. Runs on the loop of the
+// connection.
 #pragma once
 
 #include <chrono>
@@ -16,7 +18,8 @@ class ClientConnection;
 
 namespace moldau::broker::gateway {
 
-// Clients wait longer and longer before they connect again, if they have to do so often.
+// How long a producer may keep failing before its connection is closed. Closing at once would make
+// clients back off longer and longer before they reconnect.
 inline constexpr base::Duration kMovedTopicStay = std::chrono::seconds(2);
 
 class MovedTopics {
@@ -25,11 +28,12 @@ class MovedTopics {
       : shard_(&shard), connection_(&connection) {}
 
   void tried_to_write(const base::TopicName& topic);
-  // A request for a transaction coordinator, whose connection may carry no batch.
+  // Inspects a request for a transaction coordinator. Such a connection may carry no Produce
+  // request, so tried_to_write() alone would miss it.
   void look_at(const Request& request);
 
  private:
-  // True once for each kMovedTopicStay of trouble.
+  // Notes a failure. Returns true, and starts over, once failures have lasted for kMovedTopicStay.
   bool has_stayed();
 
   ApiContext* shard_;

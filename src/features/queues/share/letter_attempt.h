@@ -1,5 +1,6 @@
-// What a leader tries next when the topic for dead letters has refused a batch for its content. The
-// steps give up as little as they can, and the copy of a record last. Pure.
+// Decides what a share partition's leader tries next when the dead-letter topic has rejected a
+// batch for its content. A "letter" is a record of that topic, and may include a copy of the failed
+// record. The steps sacrifice as little as they can, and that copy last. Pure.
 #pragma once
 
 #include <cstdint>
@@ -14,11 +15,14 @@ inline constexpr std::int32_t kLettersInBatchMax = 1000;
 
 struct LetterAttempt {
   std::int32_t letters_max = kLettersInBatchMax;
-  bool compressed = false;  // otherwise the batch has the codec of the records that it copies
-  bool keyed = false;       // each letter has a key and a value, as a compacted topic needs
-  bool undated = false;     // no timestamp, which passes every bound of message.timestamp.*.max.ms
-  base::Offset without_copy = base::kNoOffset;                 // the letter of this offset has none
-  wire::ErrorCode copy_refused_with = wire::ErrorCode::kNone;  // and names this error
+  // Compress the batch; otherwise it has the codec of the records that it copies.
+  bool compressed = false;
+  bool keyed = false;    // each letter has a key and a value, as a compacted topic needs
+  bool undated = false;  // no timestamp, which passes every bound of message.timestamp.*.max.ms
+  // The source offset whose letter omits the copy of the record.
+  base::Offset without_copy = base::kNoOffset;
+  // The error that this letter gives as the reason.
+  wire::ErrorCode copy_refused_with = wire::ErrorCode::kNone;
 
   friend bool operator==(const LetterAttempt&, const LetterAttempt&) = default;
 };
@@ -30,10 +34,11 @@ struct RefusedLetters {
   bool has_copies = false;
 };
 
-// Nothing when no other batch would do better. The letters then wait until the cause has ended.
+// Returns how to build the next batch, or nullopt if no other batch would do better. The letters
+// then wait until the cause has ended.
 [[nodiscard]] std::optional<LetterAttempt> next_attempt(LetterAttempt attempt,
                                                         const RefusedLetters& refused);
-// For the letters behind those that the attempt has written.
+// Returns the first attempt for the letters that follow a batch that `attempt` has written.
 [[nodiscard]] LetterAttempt attempt_after_success(const LetterAttempt& attempt);
 
 }  // namespace moldau::share

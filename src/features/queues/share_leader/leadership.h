@@ -1,4 +1,5 @@
-// Tells a new leader epoch of the same leader from a new leadership. The partition's loop.
+// Distinguishes a new leader epoch of the same leader from a new period of leadership. Runs on the
+// partition's loop.
 #pragma once
 
 #include <memory>
@@ -7,9 +8,9 @@
 
 namespace moldau::broker::share_leader {
 
-// Of a partition that this broker leads. It expires when the replica stops leading, which it also
-// does for each truncation. It outlives a leadership of another broker that the metadata has
-// skipped.
+// Returns a token for this broker's current leadership of the partition, which it must be leading.
+// The token expires when the replica stops leading, which it also does for each truncation. It
+// stays valid if another broker led in between but this broker's metadata skipped that state.
 [[nodiscard]] std::weak_ptr<const void> leadership_of(Partition& partition);
 
 }  // namespace moldau::broker::share_leader

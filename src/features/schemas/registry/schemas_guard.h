@@ -1,4 +1,4 @@
-// What may not happen to _schemas while the schema registry is on.
+// Rejects the changes to the topic _schemas that are not allowed while the schema registry is on.
 #pragma once
 
 #include <optional>
@@ -7,7 +7,8 @@
 
 namespace moldau::registry {
 
-// A TopicRule: the topic is compacted, has one partition, and is not merged.
+// A TopicRule: returns an error unless the topic stays compacted, keeps one partition, and is not a
+// merged topic (one that is written in several clusters).
 [[nodiscard]] std::optional<metadata::TopicError> check_schemas_topic(
     const metadata::TopicProposal& change);
 

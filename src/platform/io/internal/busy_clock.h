@@ -1,5 +1,6 @@
-// BusyClock runs while a thread runs the loop, whichever thread that is. Request quotas read it
-// before and after a piece of work. The thread that has the loop writes it, any thread reads it.
+// BusyClock measures the time for which an event loop is being run, by whichever thread. Request
+// quotas read it before and after a piece of work. The thread that runs the loop writes it, and any
+// thread may read it.
 #pragma once
 
 #include <atomic>
@@ -22,8 +23,8 @@ class BusyClock {
  private:
   void set(std::int64_t state) { state_.store(state, std::memory_order_relaxed); }
 
-  // One word, so that no reader sees half a change. While the clock runs, the instant at which it
-  // would have read zero; else its reading, negated.
+  // The state is one word, so that no reader sees half a change. While the clock runs, it holds the
+  // instant at which the clock would have read zero. Otherwise it holds the reading, negated.
   std::atomic<std::int64_t> state_{0};
 };
 

@@ -1,7 +1,8 @@
-// DetachedThreads runs calls that may hang on a server, on a bounded number of threads that start
-// when they are needed. Whoever waits brings a deadline and a token, and may leave a call behind:
-// so a call owns all that it touches. A call that has not begun leaves with its caller, which
-// bounds the queue by the callers. Nobody waits for the threads at the end. Any loop.
+// DetachedThreads runs blocking calls that may hang on a server, on a bounded number of threads
+// that start when they are needed. A caller passes a deadline and a stop token, and may abandon a
+// running call, so a call must own all that it touches. A call that has not begun is dropped when
+// its caller gives up, so the queue is no longer than the number of callers. Nobody joins the
+// threads at the end. Any loop.
 #pragma once
 
 #include <cstddef>
@@ -26,7 +27,8 @@ class DetachedThreads {
   DetachedThreads& operator=(const DetachedThreads&) = delete;
   ~DetachedThreads();
 
-  // kTimedOut at the deadline, kStopped when the token stopped, or why no thread could start.
+  // Runs `call` on one of the threads and returns its result. Fails with kTimedOut at the deadline,
+  // with kStopped when the token stops, or with the reason why no thread could start.
   template <class Callable, class Result = rt::IoResult<std::invoke_result_t<Callable&>>>
   [[nodiscard]] rt::Task<Result> run(rt::Loop* loop, Callable call, base::Instant deadline,
                                      rt::StopToken token) {

@@ -1,6 +1,6 @@
-// DirectReader reads past the page cache, into large pages that are used again. It declines where
-// the page cache is the better way (docs/internals/decisions/0025-checked-once.md). Any thread off
-// the loops.
+// DirectReader reads with direct I/O, bypassing the page cache, into large pages that are reused.
+// It declines where the page cache is the better way
+// (docs/internals/decisions/0025-checked-once.md). Any thread that does not run a loop.
 #pragma once
 
 #include <chrono>
@@ -17,8 +17,8 @@
 
 namespace moldau::io::internal {
 
-// Whether a disk is so fast that a second reader can afford to read from it again. One fast read
-// shows that: the others may have waited for a core.
+// Tracks whether a disk is so fast that a second reader of the same data can afford to read it from
+// the disk again. One fast read proves that, since the slow ones may have waited for a CPU core.
 class ReadPace {
  public:
   static constexpr std::size_t kSlowReadsMax = 64;
@@ -28,7 +28,7 @@ class ReadPace {
   [[nodiscard]] bool is_slow(base::Instant now) const { return now < slow_until_; }
 
  private:
-  std::size_t slow_reads_ = 0;  // in a row
+  std::size_t slow_reads_ = 0;  // the number of consecutive slow reads
   base::Instant slow_until_;
 };
 

@@ -79,20 +79,22 @@ struct KerberosLibrary {
   MOLDAU_KERBEROS_SYMBOLS(MOLDAU_KERBEROS_MEMBER)
 #undef MOLDAU_KERBEROS_MEMBER
 
-  // Reads krb5.conf.
+  // Creates a library context, which reads krb5.conf.
   [[nodiscard]] std::expected<KerberosContext, std::string> new_context() const;
-  // The library's words for a failure. Only the thread that made the call gets the details.
+  // These two return the library's message for a failure. Only the thread that made the failed call
+  // gets the details.
   [[nodiscard]] std::string error_text(krb5_context context, krb5_error_code code) const;
   [[nodiscard]] std::string status_text(OM_uint32 major, OM_uint32 minor) const;
   [[nodiscard]] std::string name_of(krb5_context context, krb5_const_principal principal) const;
-  // Releases the buffer.
+  // Returns the buffer's bytes, and releases the buffer.
   [[nodiscard]] std::string take(gss_buffer_desc& buffer) const;
 };
 
-// The error is a clause that names the package. The library is never unloaded.
+// Loads the library at the first call, and never unloads it. The error is a sentence fragment that
+// names the package to install.
 [[nodiscard]] std::expected<const KerberosLibrary*, std::string> kerberos_library();
 
-// For an argument that the library only reads.
+// Wraps `bytes` without copying them, for an argument that the library only reads.
 [[nodiscard]] gss_buffer_desc gss_view(std::string_view bytes);
 
 // Owns the security context of one login.

@@ -17,13 +17,13 @@ namespace moldau::io::internal {
 template <class Handle>
 using KerberosOwned = std::unique_ptr<std::remove_pointer_t<Handle>, std::function<void(Handle)>>;
 
-// The library with a context, for one thread at a time.
+// The loaded library together with a krb5_context, for one thread at a time.
 struct KerberosCalls {
   const KerberosLibrary* library = nullptr;
   std::shared_ptr<std::remove_pointer_t<krb5_context>> context;
 
   [[nodiscard]] static std::expected<KerberosCalls, std::string> open();
-  // The library's words, and what to do about the usual causes.
+  // Turns a failure code into the library's message, with advice for the usual causes.
   [[nodiscard]] std::expected<void, std::string> check(krb5_error_code code) const;
 
   template <class Handle, class Free>

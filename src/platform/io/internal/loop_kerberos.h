@@ -13,10 +13,12 @@ class EventLoop;
 
 class LoopKerberos : public rt::KerberosInitiator {
  public:
-  // The library turns to a realm's next KDC after 10 seconds of silence on a connection.
+  // How long to wait for a ticket. The library tries a realm's next KDC after 10 seconds of silence
+  // on a connection.
   static constexpr std::chrono::seconds kKdcTimeout{25};
-  // Whoever sends a keytab chooses its realm. Each such realm has threads of its own while it is
-  // asked, so that a KDC which hangs delays neither the node's login nor that of another realm.
+  // A user who sends a keytab, as for a cluster link, chooses its realm. Each such realm has
+  // threads of its own while its KDC is being asked, so that a KDC which hangs delays neither the
+  // node's login nor that of another realm.
   static constexpr std::size_t kSentRealmsMax = 32;
   static constexpr std::size_t kThreadsOfSentRealm = 4;
 

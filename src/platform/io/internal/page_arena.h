@@ -1,5 +1,5 @@
-// PageArena cuts blocks out of one range of large pages, for bytes that a disk reads or fills where
-// they lie. It takes the lowest place that fits, so the same few pages are used again and again
+// PageArena allocates blocks from one range of large pages, for buffers of direct disk I/O. It
+// takes the lowest place that fits, so the same few pages are reused
 // (docs/internals/decisions/0022-the-allocator.md). Any thread.
 #pragma once
 
@@ -21,9 +21,10 @@ class PageArena {
   PageArena& operator=(const PageArena&) = delete;
   ~PageArena();
 
-  // Null when no place fits.
+  // Allocates a block. Returns null if no free range is large enough.
   [[nodiscard]] std::byte* take(std::size_t bytes);
-  // With the size that was taken. False when the block is not from here.
+  // Frees a block; `bytes` must be the size given to take(). Returns false if the block is not from
+  // this arena.
   [[nodiscard]] bool give_back(void* block, std::size_t bytes);
   // Gives the pages that have no block back to the kernel.
   void trim();
@@ -35,8 +36,8 @@ class PageArena {
   std::size_t bytes_max_;
   std::atomic<std::byte*> begin_ = nullptr;
   mutable std::mutex mutex_;
-  std::map<std::size_t, std::size_t> free_;  // where each free run begins, by its end
-  std::vector<bool> resident_;               // by page
+  std::map<std::size_t, std::size_t> free_;  // maps the end of each free range to its beginning
+  std::vector<bool> resident_;               // for each page, whether it is backed by memory
   std::size_t used_bytes_ = 0;
 };
 

@@ -1,4 +1,4 @@
-// A Fetch response has a code for each partition, and no message.
+// Returns a message for a partition's error in a Fetch response, which itself has only a code.
 #pragma once
 
 #include <string>

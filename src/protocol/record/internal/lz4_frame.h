@@ -23,11 +23,12 @@ class Lz4Frame {
   template <class Value>
   using OrWhy = std::expected<Value, std::string_view>;
 
-  // `input` stays until the last call.
+  // Reads the frame's header. `input` must stay valid until the last call of next_block().
   [[nodiscard]] OrWhy<void> start(base::Bytes input, bool ignore_header_checksum);
-  // Yields how many bytes of `into` the next block has filled. `into` grows, to 4 MiB at most.
+  // Decompresses the next block into `into`, and returns its size. `into` grows as needed, to 4 MiB
+  // at most.
   [[nodiscard]] OrWhy<std::size_t> next_block(std::vector<std::byte>& into);
-  // The last call found the end, and no block.
+  // Whether the last next_block() found the end of the frame instead of a block.
   [[nodiscard]] bool ended() const { return ended_; }
 
  private:

@@ -1,5 +1,6 @@
-// Which branch of a union a value of JSON means. The encoder goes by this, and the decoder names a
-// branch, as in {"Deposit": ...}, exactly where the bare value would not mean it.
+// Decides which branch of an Avro union a JSON value means. The encoder follows these rules, and
+// the decoder names a branch, as in {"Deposit": ...}, exactly where the bare value would mean
+// another.
 #pragma once
 
 #include <cstddef>
@@ -13,27 +14,30 @@
 
 namespace moldau::serde::avro {
 
-// A default writes bytes as the characters U+0000 to U+00FF, and knows no logical types.
+// How a JSON value is written. kDefault is the notation of a field's default in a schema, which
+// writes bytes as the characters U+0000 to U+00FF, and has no logical types.
 enum class Notation : std::uint8_t { kPlain, kDefault };
 
 // How well a value of JSON suits a type, judged without looking inside. The best comes first.
 enum class Fit : std::uint8_t { kExact, kGood, kPossible, kNone };
 [[nodiscard]] Fit fit_of(const Type& type, const json::Value& value, Notation notation);
 
-// Of two branches that fit equally well: whether to take the first would be a guess.
+// Whether picking the first of two branches that fit a value equally well would be a guess.
 [[nodiscard]] bool are_rivals(const Type& one, const Type& other);
 
-// Unique within a union.
+// Returns the name by which JSON refers to this branch. It is unique within a union.
 [[nodiscard]] std::string branch_name(const Type& branch);
-// The branch that an object's only key names, also without its namespace.
+// Returns the index of the branch that an object's only key names, with or without its namespace.
+// Returns nullopt for any other value.
 [[nodiscard]] std::optional<std::size_t> branch_named_by(const Type& of_union,
                                                          const json::Value& value);
 
 // Fills in Type::contested, once all types are complete.
 void mark_contested(Model& model);
 
-// Whether `text`, which this branch has printed, needs its name. Nothing unless the types tell,
-// as they do in the usual unions; to ask a Chooser costs more than all the rest of decoding.
+// Whether `text`, the JSON of a value of this branch, must be wrapped in the branch's name. Returns
+// nullopt if the types alone do not decide that. They do for the usual unions, which matters
+// because asking a Chooser costs more than all the rest of decoding.
 [[nodiscard]] std::optional<bool> needs_name_by_type(const Type& of_union, const Type& branch,
                                                      std::string_view text);
 
@@ -42,17 +46,18 @@ struct Choice {
 
   Form form = Form::kNone;
   std::size_t branch = 0;
-  std::size_t rival = 0;  // if it is ambiguous
+  std::size_t rival = 0;  // the other branch that fits, if `form` is kAmbiguous
 
   [[nodiscard]] bool is_bare(std::size_t of) const { return form == Form::kBare && branch == of; }
 };
 
-// For the values of one document. Once `steps` is negative, a result does not count.
+// Chooses union branches for the values of one JSON document. `steps` is the remaining work budget.
+// Once it is negative, results are invalid.
 class Chooser {
  public:
   explicit Chooser(Steps& steps) : steps_(steps) {}
 
-  // Among the branches for which the decoder could have printed just this value.
+  // Chooses among the branches for which the decoder could have printed exactly this value.
   [[nodiscard]] Choice choose(const Type& of_union, const json::Value& value);
 
  private:

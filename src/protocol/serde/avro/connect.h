@@ -1,8 +1,8 @@
-// The dates, times and decimals that Kafka Connect and Debezium mark only by a name of their own.
-// All three formats use this.
+// The dates, times and decimals that Kafka Connect and Debezium identify only by a type name of
+// their own. Avro, Protobuf and JSON Schema all use this file.
 //
-// Schema::to_json() prints them as they are stored, which programs rely on. A query gets the time
-// or the number for each field that it names.
+// Schema::to_json() prints such values as they are stored, which programs rely on. An SQL query
+// gets the time or the number for each field that it names.
 #pragma once
 
 #include <cstdint>
@@ -15,14 +15,17 @@
 
 namespace moldau::serde::avro {
 
-// `source` is the JSON of the type that has this name. A decimal has its scale there.
+// Returns the Connect type with this name, or an empty one if there is none. `source` is the JSON
+// of the schema's type, from which a decimal's scale is read.
 [[nodiscard]] ConnectType connect_type_named(std::string_view name, const json::Value& source);
-// Nothing for a type that has a logical type of Avro, or that cannot hold what its name says.
+// Returns the Connect type of an Avro type. It is empty if the type has one of Avro's own logical
+// types, or cannot hold what its name says.
 [[nodiscard]] ConnectType connect_type_of(const Type& type);
-// The type by which logical.h prints and parses such values.
+// Returns the Avro type with which logical.h can print and parse values of this Connect type.
 [[nodiscard]] Type logical_form_of(ConnectType type, Kind kind);
 
-// The scale may be negative. False beyond the limits of logical.h, and nothing is appended then.
+// Appends the decimal whose unscaled value is `bytes`. The scale may be negative. Returns false,
+// and appends nothing, if the number exceeds the limits of logical.h.
 [[nodiscard]] bool append_unscaled(std::string& out, std::string_view bytes, std::int64_t scale);
 
 // Whether the query names the field, and none of these members of its values. `field` is empty
@@ -30,7 +33,8 @@ namespace moldau::serde::avro {
 [[nodiscard]] bool wants_whole(const Reading& reading, std::string_view field,
                                std::initializer_list<std::string_view> members = {});
 [[nodiscard]] bool wants_logical(const Reading& reading, std::string_view field, ConnectType type);
-// Warns a query that computes with the stored numbers of two different types of time.
+// Warns if the query computes with the stored numbers of a time field whose unit differs between
+// the writer's schema and the latest one.
 void warn_of_other_unit(Reading& reading, std::string_view field, ConnectType written,
                         ConnectType latest);
 

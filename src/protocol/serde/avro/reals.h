@@ -23,7 +23,7 @@ void append_real(std::string& out, T value) {
   } else {
     const std::string text = fmt::format("{}", value);
     out += text;
-    // SQL divides whole numbers without a remainder.
+    // The point keeps SQL from taking the value for an integer, and dividing it as one.
     if (text.find_first_of(".e") == std::string::npos) out += ".0";
   }
 }

@@ -1,6 +1,6 @@
-// How a query sees what one schema wrote: by the names, types and defaults of the latest schema.
-// Nothing that was written is left out. A view is worked out when a record first needs it, so only
-// what records hold brings a warning. One thread at a time.
+// A View says how an SQL query sees Avro values that an older schema wrote: with the names, types
+// and defaults of the latest schema. Nothing that was written is left out. A view is computed when
+// a record first needs it, so only what records really hold causes a warning. One thread at a time.
 #pragma once
 
 #include <cstddef>
@@ -17,31 +17,34 @@
 
 namespace moldau::serde::avro {
 
-// To work out the views of one pair of schemas. It also bounds their memory.
+// The work budget for computing the views of one pair of schemas. It also bounds their memory.
 inline constexpr Steps kViewStepsMax = 1'000'000;
 
-// Of a branch whose values may look like those of another.
+// When to print the name of a union's branch whose values may look like those of another branch.
 enum class Naming : std::uint8_t { kNever, kIfAmbiguous, kAlways, kWarnIfAmbiguous };
 
 struct View {
   struct Member {
     std::string_view name;
     View* view = nullptr;
-    std::optional<std::size_t> position;  // among the writer's fields
-    std::string fallback;                 // without one: the default, encoded
-    std::string head;                     // the JSON before its value
+    // The index among the writer's fields; nullopt if the writer lacks the field.
+    std::optional<std::size_t> position;
+    std::string fallback;  // the encoded default, used if there is no `position`
+    std::string head;      // the JSON text that precedes the member's value
   };
 
   const Type* written = nullptr;
   const Type* wanted = nullptr;
-  std::string_view field;  // the nearest around it
+  std::string_view field;  // the name of the nearest enclosing field
   bool is_sought = false;  // the query names that field
 
-  const Type* shown = nullptr;  // null until it is open: `wanted`, a branch of it, or `written`
+  // The type by which values are printed: `wanted`, a branch of it, or `written`. Null until
+  // Views::open() has been called.
+  const Type* shown = nullptr;
   std::size_t branch = 0;
-  bool by_connect_type = false;  // that of `written`
+  bool by_connect_type = false;  // values are printed as the Kafka Connect type of `written`
   Naming naming = Naming::kNever;
-  std::vector<View*> inner;  // as written->inner
+  std::vector<View*> inner;  // one view for each of written->inner
   std::vector<Member> members;
 };
 
@@ -50,7 +53,7 @@ class Views {
   Views(const Type& written, const Type& latest, Reading& reading);
 
   [[nodiscard]] View& root() const { return *root_; }
-  // False beyond kViewStepsMax.
+  // Computes the view. Returns false if kViewStepsMax has been used up.
   [[nodiscard]] bool open(View& view);
   [[nodiscard]] std::string_view symbol(const View& view, std::size_t index);
   void warn_of_branch(View& view);
@@ -69,7 +72,8 @@ class Views {
   View* root_;
 };
 
-// After an error `out` holds a part.
+// Appends the payload to `out` as JSON, as the views show it. After an error `out` holds partial
+// output.
 [[nodiscard]] Result<void> decode(Views& views, base::Bytes payload, std::string& out);
 
 }  // namespace moldau::serde::avro

@@ -1,6 +1,6 @@
-// Gives an older record the defaults of the latest schema: of the properties that its own schema
-// lacked, or that have become required. JSON Schema has no aliases. It also prints Connect's times
-// and decimals for a query. One thread at a time.
+// Fills an older record with the defaults of the latest JSON Schema, for the properties that the
+// record's own schema lacked or that have become required. JSON Schema has no aliases. Defaults
+// also prints Kafka Connect's times and decimals for an SQL query. One thread at a time.
 #pragma once
 
 #include <cstddef>
@@ -16,9 +16,9 @@
 
 namespace moldau::serde::json_schema {
 
-// To work out the places of one pair of schemas. It also bounds their memory.
+// The work budget for analysing one pair of schemas. It also bounds the memory of the results.
 inline constexpr Steps kDefaultsStepsMax = 1'000'000;
-// Of one record with its defaults.
+// The size limit of one record with its defaults filled in.
 inline constexpr std::size_t kFilledBytesMax = std::size_t{64} << 20;
 
 class Defaults {
@@ -28,19 +28,20 @@ class Defaults {
   void append(std::string& out, const json::Value& record) { put(out, record, root_, ""); }
 
  private:
-  // With whether the node applies to every value, and not only as one of several choices.
+  // Maps each schema node to whether it applies to every value, and not only as one of several
+  // choices.
   using Nodes = std::map<const Node*, bool>;
 
-  // Where values may stand in a record. It is opened when the first one does.
+  // A position in a record at which values can occur. open() fills it in when the first value does.
   struct Place {
-    const std::pair<Nodes, Nodes>* nodes = nullptr;  // the writer's and the latest
+    const std::pair<Nodes, Nodes>* nodes = nullptr;  // the writer's schema nodes, and the latest's
     bool is_open = false;
-    // Null where a default depends on a choice.
+    // The default of each property. It is null where the default depends on a choice such as oneOf.
     std::map<std::string_view, const json::Value*> defaults;
     std::map<std::string_view, Place*> properties;
     Place* others = nullptr;
     Place* items = nullptr;
-    std::optional<avro::ConnectType> connect_type;  // once a query has named its field
+    std::optional<avro::ConnectType> connect_type;  // set once a query has named the field
   };
 
   Place* place_of(Nodes written, Nodes latest);
@@ -50,7 +51,7 @@ class Defaults {
   [[nodiscard]] avro::ConnectType connect_type_of(const Nodes& nodes);
   // `field` is the nearest declared property around the value.
   void put(std::string& out, const json::Value& value, Place* place, std::string_view field);
-  // False if it has appended nothing.
+  // Appends the value as a Kafka Connect time or decimal. Returns false if it has appended nothing.
   [[nodiscard]] bool put_connect_value(std::string& out, const json::Value& value, Place* place,
                                        std::string_view field);
 

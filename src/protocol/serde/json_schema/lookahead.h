@@ -17,10 +17,12 @@ namespace moldau::serde::json_schema {
 
 class LookaheadPattern {
  public:
-  // The syntax is RE2's without flags, and with (?= and (?!. The error is a clause.
+  // Compiles a pattern in RE2's syntax, without flags but with (?= and (?!. The error is a sentence
+  // fragment.
   [[nodiscard]] static std::expected<LookaheadPattern, std::string> compile(std::string_view text);
 
-  // Anywhere in `text`, which is UTF-8. Takes at worst a step for each instruction and byte.
+  // Whether the pattern matches anywhere in `text`, which is UTF-8. At worst this takes one step
+  // for each pair of an instruction and a byte.
   [[nodiscard]] bool matches(std::string_view text) const;
   [[nodiscard]] std::size_t instructions() const { return instructions_; }
   [[nodiscard]] std::size_t heap_bytes_max() const;
@@ -30,7 +32,7 @@ class LookaheadPattern {
 
   enum class Op : std::uint8_t {
     kMatch,
-    kCharacter,  // of the class `other`
+    kCharacter,  // matches one character of the class with the index `other`
     kEither,
     kAhead,
     kNotAhead,
@@ -42,7 +44,7 @@ class LookaheadPattern {
     kLoopEnd,  // `next` is the loop, and `other` the start of its body
   };
 
-  // It refers only to states before it.
+  // One state of the automaton. It refers only to states before it.
   struct State {
     Op op = Op::kMatch;
     std::size_t next = 0;
@@ -52,7 +54,8 @@ class LookaheadPattern {
   struct CharacterClass {
     std::bitset<128> ascii;
     bool has_others = false;
-    std::optional<pattern::Compact> others;  // if it may have only some of them
+    // Set if the class may have only some of the non-ASCII characters.
+    std::optional<pattern::Compact> others;
 
     [[nodiscard]] bool has(std::string_view character) const;
   };

@@ -15,24 +15,26 @@ namespace moldau::serde::protobuf {
 
 namespace pb = google::protobuf;
 
-// A place is an empty message that holds the index of an entry or a group, and has its name with
-// this end. Only texts have places.
+// A "place" is an empty message that reserves the index of a map entry or a group. Its name is that
+// of the entry or group plus this suffix. Only schema texts have places, not descriptors.
 inline constexpr std::string_view kPlaceSuffix = "_Place";
-// Ends a text whose order is not that of its file.
+// The comment at the end of a schema text whose order differs from that of the original file.
 inline constexpr std::string_view kMovedComment =
     "// The maps are moved last, as Java counts with normalize.schemas=true.\n";
 
-// What a source says about the way in which its sender counts.
+// What a schema, as it was sent, reveals about how its sender counts messages.
 struct Origin {
   bool is_text = false;
   bool has_places = false;
-  bool is_moved = false;          // it has kMovedComment
-  bool has_late_map = false;      // a `map<>` or a group stands behind a declared message
-  bool unclear = false;           // a `map<>` or a group stands before a declared message
-  std::vector<int> by_text = {};  // as MessageIndexes::all(), counted as Java counts this source
+  bool is_moved = false;      // it has kMovedComment
+  bool has_late_map = false;  // a `map<>` or a group stands behind a declared message
+  bool unclear = false;       // a `map<>` or a group stands before a declared message
+  // Like MessageIndexes::all(), but counted as Java counts this schema.
+  std::vector<int> by_text = {};
 };
 
-// Moves entries and groups into their places.
+// Reorders the file's nested messages so that map entries and groups take the indexes that their
+// places reserve. `is_text` says that the schema was sent as text, not as a descriptor.
 [[nodiscard]] Result<Origin> fill_places(pb::FileDescriptorProto& file, bool is_text);
 
 [[nodiscard]] std::string indexes_of(const pb::Descriptor& type);
@@ -42,21 +44,22 @@ class MessageIndexes {
   MessageIndexes() = default;
   explicit MessageIndexes(const pb::FileDescriptor& file);
 
-  // Each is null where the indexes name no message.
+  // The message that indexes name under each way of counting, or null if they name none.
   struct Named {
     const pb::Descriptor* by_descriptor = nullptr;
     const pb::Descriptor* by_text = nullptr;
   };
-  // Takes the indexes off the front.
+  // Removes the message indexes from the front of the payload, and returns what they name.
   [[nodiscard]] Named take(std::string_view& payload) const;
 
-  // The first message for which the two ways differ, or null.
+  // Returns the first message whose index differs between the two ways of counting, or null.
   [[nodiscard]] const pb::Descriptor* first_shifted() const { return first_shifted_; }
   // The index of each declared message in its parent, in the order of the text.
   [[nodiscard]] const std::vector<int>& all() const { return all_; }
   // The index of each group, by its full name.
   [[nodiscard]] const std::map<std::string_view, int>& groups() const { return groups_; }
-  // Whether the two ways differ for a message that no field of the file has as its type.
+  // Whether the two ways of counting differ for a message that no field of the file has as its
+  // type.
   [[nodiscard]] bool shifts_a_record_type() const { return shifts_a_record_type_; }
 
  private:

@@ -1,6 +1,6 @@
-// What the latest schema calls the fields and enum values of an older one, by their numbers, and
-// which fields it adds. A value keeps the writer's type, since a narrower one would cut it.
-// One thread at a time.
+// Maps the fields and enum values of an older Protobuf schema, by their numbers, to their names in
+// the latest schema, and finds the fields that the latest adds. A value keeps the writer's type,
+// since a narrower type would truncate it. One thread at a time.
 #pragma once
 
 #include <google/protobuf/descriptor.h>
@@ -16,7 +16,8 @@ namespace moldau::serde::protobuf {
 
 namespace pb = google::protobuf;
 
-// Null if the message or the enum lacks that number, or the pool lacks the type.
+// Returns the name of the field or enum value with this number in `type`. Returns null if there is
+// no such number, or if the pool lacks the type.
 [[nodiscard]] const std::string* name_of_number(const pb::DescriptorPool& pool,
                                                 const std::string& type, int number);
 void add_renamed(const pb::FileDescriptor& written, const pb::DescriptorPool& latest,
@@ -26,8 +27,10 @@ class LaterNames {
  public:
   struct Member {
     std::string_view name;
-    const pb::FieldDescriptor* written = nullptr;  // null for a new field
-    const pb::FieldDescriptor* unset = nullptr;    // shows a field that the record lacks
+    // The writer's field; null if only the latest schema has it.
+    const pb::FieldDescriptor* written = nullptr;
+    // The field whose empty value is shown if the record lacks it.
+    const pb::FieldDescriptor* unset = nullptr;
   };
 
   LaterNames(const pb::DescriptorPool& latest, Reading& reading, Numbers reused)
@@ -35,11 +38,12 @@ class LaterNames {
 
   [[nodiscard]] const std::vector<Member>& members_of(const pb::Descriptor& written);
   [[nodiscard]] std::string_view name_of(const pb::EnumValueDescriptor& written);
-  // The record has this new field, although its own schema does not.
+  // Warns that a record has this new field although its own schema does not.
   void warn_of_unknown(const Member& member);
 
  private:
-  // Null if the field is new.
+  // Returns the writer's field that corresponds to `field` of the latest schema, or null if the
+  // field is new.
   [[nodiscard]] const pb::FieldDescriptor* written_as(const pb::FieldDescriptor& field,
                                                       const pb::Descriptor& written);
 

@@ -6,7 +6,8 @@
 
 namespace moldau::serde::protobuf {
 
-// libprotobuf ends a comment only at LF, so in a file with CR it would skip all that follows one.
+// Returns the text with LF as its line ends. libprotobuf ends a comment only at LF, so in a file
+// with CR it would skip all that follows a comment.
 [[nodiscard]] std::string with_line_feeds(std::string_view text);
 
 }  // namespace moldau::serde::protobuf
