@@ -14,11 +14,11 @@
 #include "rt/call.h"
 #include "rt/work.h"
 #include "storage/internal/cleaner/batch_chunks.h"
-#include "storage/internal/log/compaction_note.h"
 #include "storage/internal/log/deferred_writes.h"
 #include "storage/internal/log/forked_log.h"
 #include "storage/internal/log/log_change.h"
 #include "storage/internal/log/log_files.h"
+#include "storage/internal/log/note_files.h"
 #include "storage/internal/log/segment_scan.h"
 #include "storage/internal/log/tier_state.h"
 #include "storage/internal/log/txn_index.h"
@@ -397,13 +397,14 @@ rt::Task<Result<StagedFork>> ForkStaging::add_end() {
   epochs.truncate_from_end(terms_.end);
   internal::ForkNote note{.start = terms_.start, .end = terms_.end};
   if (!log_->dense()) note.cleaned_upto = std::min(log_->cleaned_upto, terms_.end);
+  const internal::NoteFiles notes(disk(), path_);
   if (const base::Offset compacted = std::min(source_->compacted_upto(), terms_.end);
       compacted > log_->cleaned_upto) {
-    CO_TRY(co_await add_file(path_of(compacted, internal::kCompactingSuffix), {}));
+    CO_TRY(co_await add_file(notes.path_of({internal::NoteKind::kCompacting, compacted}), {}));
   }
   if (const base::Offset purged = std::min(log_->purge.upto(), terms_.end);
       purged > base::Offset(0)) {
-    CO_TRY(co_await add_file(path_of(purged, internal::kPurgedSuffix), {}));
+    CO_TRY(co_await add_file(notes.path_of({internal::NoteKind::kPurged, purged}), {}));
   }
   const std::pair<std::string_view, std::string> texts[] = {
       {internal::kLeaderEpochName, logstate::encode_leader_epochs(epochs.entries())},

@@ -1,5 +1,5 @@
 // Names of the files in a partition's directory: a 20-digit offset and a suffix (frozen). Source:
-// storage/.../log/LogFileUtils.java. Pure; any loop.
+// storage/.../log/LogFileUtils.java. log/note_files.h names the empty files. Pure; any loop.
 #pragma once
 
 #include <optional>
@@ -23,16 +23,6 @@ inline constexpr std::string_view kProducerSnapshotSuffix = ".snapshot";
 inline constexpr std::string_view kRefusedSuffix = ".refused";
 // Ours: bytes of a segment that were damaged, from where the first missing record was on.
 inline constexpr std::string_view kDamagedSuffix = ".damaged";
-// Ours, without content: the generation of the log's files. Others of a lower one, or without, are
-// what was left in a directory that failed while the log was moved away.
-inline constexpr std::string_view kGenerationSuffix = ".generation";
-// Ours, without content: from there on this replica lacks records that others may have.
-inline constexpr std::string_view kLostSuffix = ".lost";
-// Ours, without content: the segment with that offset has placeholders, and other replicas are
-// still to be asked for their records.
-inline constexpr std::string_view kWantedSuffix = ".wanted";
-// Ours, without content: that offset lies in a hole whose records no replica has.
-inline constexpr std::string_view kGoneSuffix = ".gone";
 inline constexpr std::string_view kDeletedSuffix = ".deleted";
 inline constexpr std::string_view kCleanedSuffix = ".cleaned";
 inline constexpr std::string_view kSwapSuffix = ".swap";

@@ -8,10 +8,10 @@
 #include "base/result.h"
 #include "logstate/leader_epoch_cache.h"
 #include "storage/internal/file_names.h"
-#include "storage/internal/log/compaction_note.h"
 #include "storage/internal/log/deferred_writes.h"
 #include "storage/internal/log/log_append.h"
 #include "storage/internal/log/log_files.h"
+#include "storage/internal/log/note_files.h"
 #include "storage/internal/log/tier_basis.h"
 #include "storage/internal/log/tier_state.h"
 #include "storage/internal/log/txn_index.h"
@@ -196,9 +196,7 @@ rt::Task<Result<void>> LogMove::copy_others() {
   if (!entries) co_return io_error("list", log_->path, entries.error());
   for (const rt::DirectoryEntry& entry : *entries) {
     const bool goes_along =
-        entry.name.ends_with(kDamagedSuffix) || entry.name.ends_with(kGenerationSuffix) ||
-        entry.name.ends_with(kLostSuffix) || entry.name.ends_with(kCompactingSuffix) ||
-        entry.name.ends_with(kWantedSuffix) || entry.name.ends_with(kGoneSuffix);
+        entry.name.ends_with(kDamagedSuffix) || NoteFiles::is_copied_by_move(entry.name);
     if (!goes_along || !others_.insert(entry.name).second) continue;
     const std::string path = log_->path + "/" + entry.name;
     const auto file = co_await disk.open(path, rt::OpenMode::kRead);
@@ -329,7 +327,7 @@ rt::Task<Result<void>> LogMove::copy_rest() {
   CO_TRY(co_await copy_others());
   // Only now, since this note changes its name.
   if (log.purge_note > base::Offset(0)) {
-    CO_TRY(co_await write_small(file_name(log.purge_note, kPurgedSuffix), {}));
+    CO_TRY(co_await write_small(NoteFiles::name_of({NoteKind::kPurged, log.purge_note}), {}));
   }
   CO_TRY(co_await write_small(
       std::string(kLeaderEpochName),
@@ -418,22 +416,18 @@ rt::Task<> LogMove::remove_files() {
 }
 
 rt::Task<Result<std::int64_t>> read_generation(rt::Disk& disk, std::string directory) {
-  const auto entries = co_await disk.list(directory);
-  if (!entries) co_return io_error("list", directory, entries.error());
+  const std::vector<Note> notes = CO_TRY(co_await NoteFiles(disk, directory).list());
   std::int64_t generation = 0;
-  for (const rt::DirectoryEntry& entry : *entries) {
-    const auto found = offset_of_file(entry.name, kGenerationSuffix);
-    generation = std::max(generation, found.value_or(base::Offset(0)).value());
+  for (const Note& note : notes) {
+    if (note.kind == NoteKind::kGeneration) generation = std::max(generation, note.offset.value());
   }
   co_return generation;
 }
 
 rt::Task<Result<void>> raise_generation(LogState& log) {
   const std::int64_t generation = CO_TRY(co_await read_generation(disk_of(log), log.path)) + 1;
-  const std::string path = log.file_path(base::Offset(generation), kGenerationSuffix);
-  const auto file = co_await disk_of(log).open(path, rt::OpenMode::kCreate);
-  if (!file) co_return io_error("create", path, file.error());
-  co_return co_await sync_directory_of(log);
+  const Note note{NoteKind::kGeneration, base::Offset(generation)};
+  co_return co_await NoteFiles(log).create_durably(note);
 }
 
 Result<void> hand_over_unwritten(const LogState& log, LogState& copy) {

@@ -2,29 +2,20 @@
 #include "storage/internal/log/compaction_note.h"
 
 #include <algorithm>
-#include <string>
 #include <vector>
 
 #include "base/result.h"
-#include "storage/internal/log/log_files.h"
+#include "storage/internal/log/note_files.h"
 #include "storage/internal/store_state.h"
 
 namespace moldau::storage::internal {
 namespace {
 
 rt::Task<Result<void>> move_purge_note(LogState* log, base::Offset to) {
-  rt::Disk& disk = disk_of(*log);
-  const std::string old = log->file_path(log->purge_note, kPurgedSuffix);
-  if (to == base::Offset(0)) co_return co_await remove_if_there(disk, old);
-  const std::string path = log->file_path(to, kPurgedSuffix);
-  const auto renamed = co_await disk.rename(old, path);
-  if (renamed) co_return Result<void>();
-  if (renamed.error().code != rt::IoErrorCode::kNotFound) {
-    co_return io_error("rename", old, renamed.error());
-  }
-  const auto made = co_await disk.open(path, rt::OpenMode::kCreate);
-  if (!made) co_return io_error("create", path, made.error());
-  co_return Result<void>();
+  const NoteFiles files(*log);
+  const Note old{NoteKind::kPurged, log->purge_note};
+  if (to == base::Offset(0)) co_return co_await files.remove(old);
+  co_return co_await files.replace(old, {NoteKind::kPurged, to});
 }
 
 }  // namespace
@@ -33,9 +24,7 @@ rt::Task<Result<void>> note_compacting(LogState* log, base::Offset upto) {
   log->cleaning_upto = std::max(log->cleaning_upto, upto);
   const auto covers = [upto](base::Offset noted) { return noted >= upto; };
   if (std::ranges::any_of(log->compacting_notes, covers)) co_return Result<void>();
-  const std::string path = log->file_path(upto, kCompactingSuffix);
-  const auto made = co_await disk_of(*log).open(path, rt::OpenMode::kCreate);
-  if (!made) co_return io_error("create", path, made.error());
+  const rt::FileRef file = CO_TRY(co_await NoteFiles(*log).create({NoteKind::kCompacting, upto}));
   log->compacting_notes.push_back(upto);
   ++log->names_version;
   // The one before stays: this one's name may not be durable yet.
@@ -61,7 +50,7 @@ rt::Task<Result<void>> save_compaction_notes(LogState* log) {
     CO_TRY(co_await move_purge_note(log, mark));
     log->purge_note = mark;
   }
-  co_return co_await sync_directory_of(*log);
+  co_return co_await NoteFiles(*log).sync();
 }
 
 rt::Task<> remove_compacting_notes(LogState* log, base::Offset below) {
@@ -71,8 +60,7 @@ rt::Task<> remove_compacting_notes(LogState* log, base::Offset below) {
     return noted < below;
   });
   for (const base::Offset noted : going) {
-    const std::string path = log->file_path(noted, kCompactingSuffix);
-    tell_if_left(*log->store->loop, path, co_await disk_of(*log).remove(path));
+    co_await NoteFiles(*log).remove_or_warn({NoteKind::kCompacting, noted});
   }
 }
 

@@ -4,19 +4,12 @@
 // holds the log's PurgeMark. The log's loop.
 #pragma once
 
-#include <string_view>
-
 #include "base/ids.h"
 #include "rt/task.h"
 #include "storage/error.h"
 #include "storage/internal/log/log_state.h"
 
 namespace moldau::storage::internal {
-
-// Ours, without content: records below may have made compaction remove older ones.
-inline constexpr std::string_view kCompactingSuffix = ".compacting";
-// Ours, without content: see purge_mark.h.
-inline constexpr std::string_view kPurgedSuffix = ".purged";
 
 // Durable with the next sync of the log's directory.
 [[nodiscard]] rt::Task<Result<void>> note_compacting(LogState* log, base::Offset upto);

@@ -3,16 +3,15 @@
 // loop.
 #pragma once
 
-#include <string_view>
-
 #include "rt/task.h"
 #include "storage/error.h"
 #include "storage/internal/log/log_state.h"
+#include "storage/internal/log/note_files.h"
 
 namespace moldau::storage::internal {
 
-// For each file of a log that is being loaded.
-void take_unshared_note(LogState& log, std::string_view name);
+// Records a note that was found while the log is being loaded.
+void take_unshared_note(LogState& log, const Note& found);
 // Both are durable when they return. The caller keeps the log from moving.
 [[nodiscard]] rt::Task<Result<void>> save_unshared_note(LogState* log);
 [[nodiscard]] rt::Task<Result<void>> remove_unshared_notes(LogState* log);

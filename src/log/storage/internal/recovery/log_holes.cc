@@ -10,11 +10,11 @@
 #include "record/placeholder.h"
 #include "storage/encode_producers.h"
 #include "storage/internal/cleaner/segment_swap.h"
-#include "storage/internal/file_names.h"
 #include "storage/internal/log/compaction_note.h"
 #include "storage/internal/log/deferred_writes.h"
 #include "storage/internal/log/log_change.h"
 #include "storage/internal/log/log_files.h"
+#include "storage/internal/log/note_files.h"
 #include "storage/internal/log/segment_scan.h"
 #include "storage/internal/log/txn_index.h"
 #include "storage/internal/recovery/log_mending.h"
@@ -241,11 +241,9 @@ rt::Task<Result<void>> save_wanted(LogState* log) {
   const std::vector<base::Offset> notes = log->wanted_unsaved;
   if (notes.empty()) co_return Result<void>();
   for (const base::Offset note : notes) {
-    const std::string path = log->file_path(note, kWantedSuffix);
-    const auto file = co_await disk_of(*log).open(path, rt::OpenMode::kCreate);
-    if (!file) co_return io_error("create", path, file.error());
+    CO_TRY(co_await NoteFiles(*log).create({NoteKind::kWanted, note}));
   }
-  CO_TRY(co_await sync_directory_of(*log));
+  CO_TRY(co_await NoteFiles(*log).sync());
   for (const base::Offset note : notes) std::erase(log->wanted_unsaved, note);
   co_return Result<void>();
 }
@@ -255,7 +253,7 @@ rt::Task<Result<void>> forget_wanted(LogState* log, std::vector<base::Offset> no
   for (const base::Offset note : notes) {
     std::erase(log->wanted_notes, note);
     std::erase(log->wanted_unsaved, note);
-    CO_TRY(co_await remove_if_there(disk_of(*log), log->file_path(note, kWantedSuffix)));
+    CO_TRY(co_await NoteFiles(*log).remove({NoteKind::kWanted, note}));
     ++log->names_version;
   }
   co_return Result<void>();
@@ -266,18 +264,16 @@ rt::Task<Result<void>> note_gone(LogState* log, std::vector<base::Offset> offset
   CO_TRY(co_await forget_gone(log, log->end));
   for (const base::Offset offset : offsets) {
     if (std::ranges::count(log->gone_notes, offset) == 0) log->gone_notes.push_back(offset);
-    const std::string path = log->file_path(offset, kGoneSuffix);
-    const auto file = co_await disk_of(*log).open(path, rt::OpenMode::kCreate);
-    if (!file) co_return io_error("create", path, file.error());
+    CO_TRY(co_await NoteFiles(*log).create({NoteKind::kGone, offset}));
   }
-  co_return co_await sync_directory_of(*log);
+  co_return co_await NoteFiles(*log).sync();
 }
 
 rt::Task<Result<void>> forget_gone(LogState* log, base::Offset from) {
   const std::vector<base::Offset> notes = log->gone_notes;
   for (const base::Offset note : notes) {
     if (note >= log->log_start && note < from) continue;
-    CO_TRY(co_await remove_if_there(disk_of(*log), log->file_path(note, kGoneSuffix)));
+    CO_TRY(co_await NoteFiles(*log).remove({NoteKind::kGone, note}));
     std::erase(log->gone_notes, note);
     ++log->names_version;
   }

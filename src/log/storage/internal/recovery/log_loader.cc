@@ -8,10 +8,10 @@
 #include "base/result.h"
 #include "storage/internal/cleaner/segment_swap.h"
 #include "storage/internal/file_names.h"
-#include "storage/internal/log/compaction_note.h"
 #include "storage/internal/log/forked_log.h"
 #include "storage/internal/log/log_change.h"
 #include "storage/internal/log/log_files.h"
+#include "storage/internal/log/note_files.h"
 #include "storage/internal/log/space_ahead.h"
 #include "storage/internal/log/tier_state.h"
 #include "storage/internal/log/txn_index.h"
@@ -27,6 +27,42 @@ namespace moldau::storage::internal {
 namespace {
 
 base::Logger& logger_of(const LogState& log) { return log.store->loop->log(); }
+
+// Records in `log` what the note says. Returns a note that is outdated and must be removed, if any.
+std::optional<Note> take_note_file(LogState& log, const Note& note) {
+  const auto add_once = [&note](std::vector<base::Offset>& offsets) {
+    if (std::ranges::count(offsets, note.offset) == 0) offsets.push_back(note.offset);
+  };
+  switch (note.kind) {
+    case NoteKind::kLost:
+      log.losses.push_back(note.offset);
+      break;
+    case NoteKind::kWanted:
+      add_once(log.wanted_notes);
+      break;
+    case NoteKind::kGone:
+      add_once(log.gone_notes);
+      break;
+    case NoteKind::kUnshared:
+      take_unshared_note(log, note);
+      break;
+    case NoteKind::kGeneration:
+      break;
+    case NoteKind::kCompacting:
+      log.cleaning_upto = std::max(log.cleaning_upto, note.offset);
+      add_once(log.compacting_notes);
+      break;
+    case NoteKind::kPurged: {
+      // A move that had to repeat its last step may have left two.
+      const base::Offset lower = std::min(log.purge_note, note.offset);
+      log.purge_note = std::max(log.purge_note, note.offset);
+      log.purge.load(log.purge_note);
+      if (lower > base::Offset(0) && lower < log.purge_note) return Note{NoteKind::kPurged, lower};
+      break;
+    }
+  }
+  return std::nullopt;
+}
 
 // The unknown records get the first epoch, so that a consumer behind them sees no truncation.
 void begin_epochs_at(LogState& log, base::Offset start) {
@@ -168,28 +204,10 @@ rt::Task<Result<void>> LogLoader::take_file(rt::FileEntry file) {
     dense_ = dense_ && !found_.cleaned_upto.has_value();
   }
   if (name == kLeaderEpochName) has_epoch_file_ = true;
-  take_unshared_note(log, name);
-  if (const auto noted = offset_of_file(name, kCompactingSuffix); noted.has_value()) {
-    log.cleaning_upto = std::max(log.cleaning_upto, *noted);
-    if (std::ranges::count(log.compacting_notes, *noted) == 0)
-      log.compacting_notes.push_back(*noted);
-  }
-  if (const auto purged = offset_of_file(name, kPurgedSuffix); purged.has_value()) {
-    // A move that had to repeat its last step may have left two.
-    const base::Offset lower = std::min(log.purge_note, *purged);
-    log.purge_note = std::max(log.purge_note, *purged);
-    log.purge.load(log.purge_note);
-    if (lower > base::Offset(0) && lower < log.purge_note) {
-      co_return co_await remove_file(file_name(lower, kPurgedSuffix));
+  if (const auto note = NoteFiles::parse(name); note.has_value()) {
+    if (const auto outdated = take_note_file(log, *note); outdated.has_value()) {
+      co_return co_await remove_file(NoteFiles::name_of(*outdated));
     }
-  }
-  if (const auto lost = offset_of_file(name, kLostSuffix); lost.has_value())
-    log.losses.push_back(*lost);
-  if (const auto wanted = offset_of_file(name, kWantedSuffix); wanted.has_value()) {
-    if (std::ranges::count(log.wanted_notes, *wanted) == 0) log.wanted_notes.push_back(*wanted);
-  }
-  if (const auto gone = offset_of_file(name, kGoneSuffix); gone.has_value()) {
-    if (std::ranges::count(log.gone_notes, *gone) == 0) log.gone_notes.push_back(*gone);
   }
   if (const auto base = offset_of_file(name, kLogSuffix); base.has_value()) {
     auto segment = std::make_shared<Segment>(*base);

@@ -5,19 +5,14 @@
 #include <vector>
 
 #include "base/result.h"
-#include "storage/internal/file_names.h"
 #include "storage/internal/log/log_files.h"
+#include "storage/internal/log/note_files.h"
 #include "storage/internal/store_state.h"
 
 namespace moldau::storage::internal {
 
 rt::Task<Result<void>> write_loss(rt::Disk* disk, std::string directory, base::Offset from) {
-  const std::string path = directory + "/" + file_name(from, kLostSuffix);
-  const auto file = co_await disk->open(path, rt::OpenMode::kCreate);
-  if (!file) co_return io_error("create", path, file.error());
-  const auto synced = co_await disk->sync_directory(directory);
-  if (!synced) co_return io_error("sync", directory, synced.error());
-  co_return Result<void>();
+  co_return co_await NoteFiles(*disk, directory).create_durably({NoteKind::kLost, from});
 }
 
 rt::Task<Result<void>> remember_loss(LogState* log, base::Offset from) {
@@ -32,9 +27,9 @@ rt::Task<Result<void>> forget_losses(LogState* log, base::Offset from) {
   std::erase_if(going, [&](base::Offset lost) { return lost < from; });
   if (going.empty()) co_return Result<void>();
   for (const base::Offset lost : going) {
-    CO_TRY(co_await remove_if_there(disk_of(*log), log->file_path(lost, kLostSuffix)));
+    CO_TRY(co_await NoteFiles(*log).remove({NoteKind::kLost, lost}));
   }
-  CO_TRY(co_await sync_directory_of(*log));
+  CO_TRY(co_await NoteFiles(*log).sync());
   for (const base::Offset lost : going) std::erase(log->losses, lost);
   co_return Result<void>();
 }
