@@ -10,6 +10,7 @@
 
 #include "base/ids.h"
 #include "base/uuid.h"
+#include "config/epoch_jumps.h"
 
 namespace moldau::config {
 
@@ -43,9 +44,6 @@ enum class EraOrder : std::uint8_t {
   kParted,  // the store has a step that this metadata has not taken
 };
 [[nodiscard]] EraOrder compare_eras(const Era& in_store, const Era& in_metadata);
-
-// More than a partition gains between two steps, also when several brokers are replaced.
-inline constexpr std::int32_t kEpochsBetweenEras = 1'000'000;
 
 // Whether an era or a fork with that first epoch begins between the two leader epochs.
 [[nodiscard]] constexpr bool begins_between(base::LeaderEpoch first, base::LeaderEpoch before,

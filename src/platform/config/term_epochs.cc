@@ -10,10 +10,6 @@
 namespace moldau::config {
 namespace {
 
-// A term takes this part of the epochs that are left: 244,140 at first, which is more than a source
-// skips for a broker without metadata. With a cluster's own part they last for 23,000 promotions.
-constexpr std::int32_t kTermsInRoom = 4'096;
-constexpr std::int32_t kEpochsOfTermMin = 1'000;
 // An epoch and two separators.
 constexpr std::size_t kTermHeadBytesMax = 12;
 

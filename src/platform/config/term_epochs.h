@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "config/epoch_jumps.h"
 #include "config/value.h"
 
 namespace moldau::config {
@@ -21,10 +22,6 @@ inline constexpr std::string_view kTermEpochsKey = "moldau.link.epochs";
 // The topic's highest leader epoch when it last gave up a tail.
 inline constexpr std::string_view kRewoundEpochKey = "moldau.link.epochs.rewound";
 
-// No link raises an epoch further. A fork's epoch may be 2^30, and eras need room below that.
-inline constexpr base::LeaderEpoch kLinkedEpochMax{1'000'000'000};
-// A mirror stays within so many epochs of its source, or else goes to epoch_above_rivals().
-inline constexpr std::int32_t kMirrorEpochsAheadMax = 50;
 // Beyond these the text forgets the offsets of its oldest terms, and then those terms.
 inline constexpr std::size_t kTermEpochsBytesMax = 32'000;
 inline constexpr std::size_t kTermEpochsMax = 100;
