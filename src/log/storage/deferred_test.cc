@@ -63,9 +63,9 @@ class Deferred : public ::testing::Test {
   JournalOutcome recover_with_excused_epoch() {
     world_.quorum_epoch = world_.quorum_epoch + 5;
     world_.storage = world_.run(0, Storage::open(world_.node->loops(), world_.options())).value();
-    EXPECT_TRUE(world_.run(0, world_.storage->raise_quorum_epoch(world_.quorum_epoch)));
     const JournalEvidence evidence{.latest_registration = world_.registration,
                                    .quorum_epoch = world_.quorum_epoch,
+                                   .excused_epoch = world_.quorum_epoch,
                                    .incarnation = uuid(1)};
     return world_.run(0, world_.storage->recover(evidence)).value().front();
   }

@@ -32,6 +32,9 @@ struct JournalEvidence {
   std::map<base::DirectoryId, Registration> by_directory;
   // What quorum-state says; without one, the newest epoch of the metadata log.
   base::LeaderEpoch quorum_epoch{0};
+  // Apache Kafka may have raised the quorum's epoch up to this one, but cannot have opened a
+  // partition, so these epochs do not count against a journal. 0 excuses none.
+  base::LeaderEpoch excused_epoch{0};
   // What this process will register with: fresh for each start.
   base::Uuid incarnation;
 

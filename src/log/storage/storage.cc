@@ -114,7 +114,6 @@ rt::Task<Result<Log*>> Storage::open_metadata_log(LogOptions options, LogListene
 }
 
 rt::Task<Result<std::vector<JournalOutcome>>> Storage::recover(JournalEvidence evidence) {
-  state_->recovery_began = true;
   // A recovery writes to segments before any other node has seen this machine's clock.
   const bool writes = std::ranges::any_of(state_->directories, [](const auto& one) {
     return !one->clean_shutdown() && !one->partitions().empty();
@@ -185,13 +184,8 @@ void Storage::set_deferring(bool on) {
 
 void Storage::set_cordoned(const std::vector<std::string>& paths) { state_->set_cordoned(paths); }
 
-// Epochs up to this one do not count against the journals. Before recover() that holds for the
-// journals of the last run, whose headers take the epoch from the evidence when they are replayed.
+// Epochs up to this one do not count against the journals at the next start.
 rt::Task<Result<void>> Storage::raise_quorum_epoch(base::LeaderEpoch epoch) {
-  if (!state_->recovery_began) {
-    state_->excused_epoch = epoch;
-    co_return Result<void>();
-  }
   const auto can_do_without = [this](std::size_t index) {
     return state_->outage_of(index) != nullptr && index != state_->metadata_index;
   };

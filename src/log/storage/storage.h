@@ -134,6 +134,7 @@ class Storage {
   void set_deferring(bool on);
   // The directories at these paths, and no others, are cordoned from now on.
   void set_cordoned(const std::vector<std::string>& paths);
+  // Writes the epoch into the headers of the journals. Call it only after recover().
   [[nodiscard]] rt::Task<Result<void>> raise_quorum_epoch(base::LeaderEpoch epoch);
   // The broker epoch goes into the clean-shutdown marker.
   [[nodiscard]] rt::Task<Result<void>> close(base::BrokerEpoch broker_epoch);

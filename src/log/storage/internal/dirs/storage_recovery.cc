@@ -208,7 +208,7 @@ std::string StorageState::objection(std::size_t index, const JournalEvidence& ev
                                  return one.second.high_watermark.has_value();
                                });
   // A sealed journal has nothing to save, and would vouch for checkpoints that Kafka may empty.
-  if (!opened_by_kafka && !header.sealed) known = std::max(known, excused_epoch);
+  if (!opened_by_kafka && !header.sealed) known = std::max(known, evidence.excused_epoch);
   if (evidence.quorum_epoch > known) {
     return "the quorum is at epoch " + std::to_string(evidence.quorum_epoch.value()) +
            ", its writer knew " + std::to_string(known.value());

@@ -178,9 +178,6 @@ struct StorageState final : CheckpointWriter {
   std::atomic<bool> deferring = options.defers;
   std::atomic<std::uint64_t> files_dropped = 0;
   FileTimes file_times{*loops.front()};
-  // Apache Kafka cannot have served here up to this epoch: see Storage::raise_quorum_epoch().
-  base::LeaderEpoch excused_epoch{0};
-  bool recovery_began = false;
   bool started = false;
   rt::Scope scope;
 };
