@@ -1,6 +1,7 @@
-// A file with batches that belong to no log: what a replica has dropped, a segment of a stray
-// directory, or what was taken out as damage. Storage lists these files, and replication removes
-// those that an in-sync replica makes needless. The first loop.
+// An AsideFile is a file with batches that belong to no log: records that a replica has truncated,
+// a segment of a "-stray" directory, or bytes that were taken out of a segment as damaged. Storage
+// lists these files. Replication removes those that an in-sync replica makes needless. Use on the
+// node's first loop.
 #pragma once
 
 #include <cstdint>
@@ -23,33 +24,37 @@ struct AsideFile {
   std::string path;
   Kind kind = Kind::kDropped;
   base::TopicPartition partition;
-  base::TopicId topic_id;  // only a stray has one
+  base::TopicId topic_id;  // set only for kStray
   std::uint64_t bytes = 0;
-  // The disk has had less spare space than all such files on it take.
+  // True once the disk has had less spare space than all such files on it take.
   bool crowds = false;
 
-  // Replication sets these. They begin anew when the file begins to crowd its disk.
+  // Replication's progress with the file. Storage resets it when `crowds` becomes true.
   struct Standing {
-    bool stays = false;  // no replica waits for its space
+    bool stays = false;  // the file is kept, so no replica waits for its space
     int attempts = 0;
     base::Instant due;
   } standing;
 };
 
 struct AsideBatches {
-  std::vector<record::BatchView> batches;  // none: the file ends here, but for zeros
-  std::uint64_t end = 0;                   // the position behind them
+  std::vector<record::BatchView> batches;  // empty if only zeros, or nothing, are left in the file
+  std::uint64_t end = 0;                   // the position in the file after these batches
 };
 
-// The next batches from this position on. kCorruptMessage when no batch begins there.
+// Reads the next batches of the file, from `position` on. Fails with kCorruptMessage if no batch
+// begins there.
 [[nodiscard]] rt::Task<Result<AsideBatches>> read_aside(rt::Loop* loop, std::string path,
                                                         std::uint64_t position);
-// A stray directory goes with its last records.
+// Removes the file. If it is the last one with records in a stray directory, removes that
+// directory.
 [[nodiscard]] rt::Task<Result<void>> remove_aside(rt::Disk* disk, AsideFile file);
-// Gives a stray's segment a second, durable name as a file of dropped records, and yields its path.
+// Gives a segment of a stray directory a second, durable name as a file of dropped records
+// (dropped_files.h), and returns that path.
 [[nodiscard]] rt::Task<Result<std::string>> keep_stray_as(rt::Loop* loop, AsideFile file,
                                                           Keep keep);
-// Leaves of a stray's segment only what lies from this position on, which it copies.
+// Removes the bytes before `position` from a segment of a stray directory, by replacing the file
+// with a copy of the rest.
 [[nodiscard]] rt::Task<Result<void>> cut_stray_before(rt::Disk* disk, AsideFile file,
                                                       std::uint64_t position);
 

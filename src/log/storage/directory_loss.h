@@ -1,7 +1,9 @@
-// Signs that data directories have less than the node left in them, although they have kept their
-// ids. Their logs look whole then, so the node has to tell the controller. A start destroys the
-// signs: it removes markers, and fetches metadata. So the file moldau.unregistered keeps them until
-// the broker has registered. The storage's first loop.
+// DirectoryLoss looks for signs that data directories hold less than the node left in them,
+// although they have kept their ids: they were wiped, or restored from a backup. Their logs look
+// intact then, so the broker must report the loss when it registers. A start destroys the signs,
+// because it removes the clean-shutdown markers and fetches metadata. So the file
+// moldau.unregistered keeps the findings until the broker has registered. Use on the storage's
+// first loop.
 #pragma once
 
 #include <expected>
@@ -24,13 +26,14 @@ class DirectoryLoss {
     std::vector<std::string> log_dirs;
     LogSync sync = LogSync::kAck;
     JournalEvidence evidence;
-    base::Offset metadata_end{0};  // as found on the disk
+    base::Offset metadata_end{0};  // the end of the metadata log as found on the disk
     bool sole_voter = false;
   };
   struct Findings {
     bool may_lack_records = false;
     std::set<base::DirectoryId> rolled_back;  // wiped, or restored from a backup
-    // At the first start since the last registration. kNoOffset if only that log was removed.
+    // The end offset of the metadata log at the first start since the last registration. kNoOffset
+    // if the metadata log was removed and partitions remain.
     base::Offset metadata_end = base::kNoOffset;
     friend bool operator==(const Findings&, const Findings&) = default;
   };
@@ -38,10 +41,12 @@ class DirectoryLoss {
   DirectoryLoss(rt::Loop& loop, const Storage& storage, Options options)
       : loop_(&loop), storage_(&storage), options_(std::move(options)) {}
 
-  // Around Storage::recover(), and both before the node fetches metadata.
+  // Call the first before Storage::recover() and the second after it, both before the node fetches
+  // metadata.
   rt::Task<> inspect_before_recovery();
   rt::Task<> inspect_after_recovery();
-  // Once the controller has the findings, and before any replica fetches.
+  // Removes moldau.unregistered durably. Call it once the controller has the findings, and before
+  // any replica fetches.
   [[nodiscard]] rt::Task<std::expected<void, std::string>> settle();
 
   [[nodiscard]] const Findings& findings() const [[clang::lifetimebound]] { return findings_; }

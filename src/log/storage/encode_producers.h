@@ -1,4 +1,4 @@
-// The producer snapshot that a node writes to its own disk.
+// Encodes the producer snapshot that a node writes to its own disk.
 #pragma once
 
 #include <cstdint>
@@ -10,8 +10,9 @@
 
 namespace moldau::storage {
 
-// A clock that is not confirmed may be behind, and producers would then expire early. They get a
-// time in the future, which the first check replaces.
+// Returns the bytes of the snapshot. A clock that is not confirmed may be behind, and producers
+// would then expire early. So with such a clock they get a time in the future, which the first
+// check for expiry replaces.
 [[nodiscard]] inline base::SharedBytes encode_producers(const logstate::ProducerState& producers,
                                                         const rt::Loop& loop) {
   const rt::TimeBounds time = loop.time_bounds();

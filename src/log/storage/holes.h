@@ -1,5 +1,6 @@
-// A hole is a run of offsets for which a log has placeholders, because damage took the records here
-// or on the leader from which it copied. Another replica may have them. Plain values; any loop.
+// A hole is a range of offsets for which a log has placeholder batches, because damage destroyed
+// the records here or on the leader from which the log copied. Another replica may still have them.
+// Plain values; any loop.
 #pragma once
 
 #include <optional>
@@ -10,7 +11,7 @@
 
 namespace moldau::storage {
 
-// It lies within one segment.
+// A Hole lies within one segment.
 struct Hole {
   base::Offset from{0};
   base::Offset upto{0};  // exclusive
@@ -21,13 +22,14 @@ struct Hole {
 
 struct Holes {
   std::vector<Hole> all;  // ascending
-  // The log's first files are missing from this offset on.
+  // If the log's first files are missing, the offset from which they are.
   std::optional<base::Offset> missing_from;
-  // The lowest other loss that no placeholder stands for.
+  // The lowest offset of any other loss for which the log has no placeholder.
   std::optional<base::Offset> unplaced;
 };
 
-// The offsets of a part of a hole hold these batches; compaction has removed what lies between.
+// A Patch has the batches that fill the offsets [from, upto) of a hole. Compaction has removed the
+// records at any offsets that the batches do not cover.
 struct Patch {
   base::Offset from{0};
   base::Offset upto{0};  // exclusive

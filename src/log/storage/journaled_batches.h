@@ -1,6 +1,7 @@
 // Finds the batches that a data directory's journal has and its segment files lack, without a
-// replay: nothing is written, and a node may run there. The caller judges whether the journal
-// counts. Memory: one region, and those batches. Any loop.
+// replay. Nothing is written, so a node may be running on the directory. The caller judges whether
+// the journal is still valid (journal_evidence.h). The search holds one region of the journal and
+// the batches that it finds in memory. Any loop.
 #pragma once
 
 #include <cstdint>
@@ -15,13 +16,15 @@
 
 namespace moldau::storage {
 
-// By their positions in the segment.
+// The batches that one segment's file lacks, by their positions in that file.
 using LackedBatches = std::map<std::uint64_t, record::BatchView>;
-// By the segment's path within the data directory. A segment without a file is left out.
+// The missing batches of each segment, by its path within the data directory. A segment without a
+// file is left out.
 using JournaledBatches = std::map<std::string, LackedBatches>;
 
-// Empty when there is no journal, when it is sealed, and when its header is not understood.
-// `only_log`: the name of a log's directory; empty for all logs.
+// Returns an empty map if there is no journal, if a clean stop has sealed it, or if its header is
+// not understood. `only_log` limits the search to the log whose directory has that name; empty
+// means all logs.
 [[nodiscard]] rt::Task<Result<JournaledBatches>> read_journaled_batches(rt::Disk* disk,
                                                                         std::string directory,
                                                                         std::string only_log = {});

@@ -1,5 +1,6 @@
-// The files of a key index lie in their partition's directory, so that they go with it. Apache
-// Kafka passes over them. The module lookup writes them; a log that has no index removes them.
+// A key index maps the keys of a partition to offsets, for lookups. Its files lie in the
+// partition's directory, so that they are deleted with it. Apache Kafka ignores them. The module
+// lookup writes them; a log without a key index removes them.
 #pragma once
 
 #include <string_view>

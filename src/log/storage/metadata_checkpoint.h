@@ -1,5 +1,6 @@
-// The entry of the metadata log in a directory's checkpoint of high watermarks. A start refuses a
-// metadata log that ends below it. Any loop; no node may run on the directory.
+// A directory's checkpoint of high watermarks has an entry for the metadata log, and a node refuses
+// to start with a metadata log that ends below it. Any loop; no node may be running on the
+// directory.
 #pragma once
 
 #include <expected>
@@ -10,7 +11,8 @@
 
 namespace moldau::storage {
 
-// Keeps the entries of the partitions: by them a replica knows which records it must not give up.
+// Removes the metadata log's entry from the checkpoint. The entries of the partitions stay, because
+// they show a replica which records it must not give up.
 [[nodiscard]] rt::Task<std::expected<void, std::string>> forget_metadata_high_watermark(
     rt::Disk* disk, std::string directory);
 

@@ -1,5 +1,6 @@
-// A node ends without its metadata log. So a write for that log which finds no space does not wait
-// for the next look at the disk: it frees moldau.reserve, and is tried again. The caller's loop.
+// A node exits if it cannot write its metadata log. So when such a write finds the disk full, it
+// does not wait for the next periodic check of free space: it frees the space of the file
+// moldau.reserve, and is retried. Runs on the caller's loop.
 #pragma once
 
 #include <optional>
@@ -11,7 +12,7 @@
 
 namespace moldau::storage {
 
-// True when the write that failed with `error` shall be repeated. `attempt` counts from 0.
+// Returns true if the write that failed with `error` should be retried. `attempt` counts from 0.
 [[nodiscard]] rt::Task<bool> free_space_for_metadata(rt::Loop* loop, DataDirectory* directory,
                                                      std::optional<rt::IoError> error, int attempt);
 

@@ -1,5 +1,6 @@
-// RemotePart is the seam through which a log reads what lies below its local start. Every error is
-// kKafkaStorageError, which clients retry. The log's loop.
+// RemotePart is the interface through which a tiered log reads the records below its local log
+// start offset from the object store. Every error is kKafkaStorageError, which clients retry. Use
+// on the log's loop.
 #pragma once
 
 #include <optional>
@@ -29,20 +30,21 @@ class RemotePart {
  public:
   virtual ~RemotePart() = default;
 
-  // Batches that begin below `local_start`. When there is none from request.from on, the result
-  // has no batches and goes on at `local_start`.
+  // Reads batches that begin below `local_start`. If there is none from request.from on, the result
+  // has no batches, and says to continue at `local_start`.
   [[nodiscard]] virtual rt::Task<Result<ReadResult>> read(ReadRequest request,
                                                           base::Offset local_start,
                                                           bool committed) = 0;
   [[nodiscard]] virtual rt::Task<Result<std::vector<logstate::AbortedTxn>>> aborted(
       OffsetRange range) = 0;
-  // The first small part of the range that may have a record at or after the time.
+  // Returns the first small part of the range that may have a record at or after `time`, if any.
   [[nodiscard]] virtual rt::Task<Result<std::optional<TimedRange>>> first_at(
       OffsetRange range, base::Timestamp time) = 0;
-  // The first small part of the range with its largest timestamp.
+  // Returns the first small part of the range that has the range's largest timestamp, if any.
   [[nodiscard]] virtual rt::Task<Result<std::optional<TimedRange>>> latest(OffsetRange range) = 0;
-  // After a read at the range's first offset has failed: the end of what the store has lost there.
-  // Nothing when no loss is proven, as when the store is away.
+  // Call this after a read at the range's first offset has failed. Returns the end of the records
+  // that the object store has lost there. Returns nothing if no loss is proven, as when the store
+  // is unreachable.
   [[nodiscard]] virtual rt::Task<std::optional<base::Offset>> lost_upto(OffsetRange range,
                                                                         rt::StopToken token) = 0;
 };

@@ -1,5 +1,5 @@
-// A compacted log as the table that a read_committed consumer builds of it. Only *_test.cc files
-// include this.
+// Builds the key-value table that a read_committed consumer would make of a compacted log. Only
+// *_test.cc files include this.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +19,8 @@ namespace moldau::storage::testing {
 
 using KeyTable = std::map<std::string, std::string>;
 
-// Without a value it is a tombstone. With a producer it belongs to a transaction.
+// Returns a batch of one record. Without a value the record is a tombstone. With a producer it
+// belongs to a transaction.
 inline record::StoredBatch table_write(const std::string& key,
                                        const std::optional<std::string>& value,
                                        base::Timestamp time, std::int64_t producer = -1) {
@@ -52,7 +53,8 @@ struct TableContent {
   std::size_t markers = 0;
 };
 
-// A transaction's records count from its marker on.
+// Returns the table that the batches in `bytes` yield. A transaction's records count from its
+// commit marker on.
 inline TableContent table_in(const base::SharedBytes& bytes) {
   using Writes = std::vector<std::pair<std::string, std::optional<std::string>>>;
   TableContent table;

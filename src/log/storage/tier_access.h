@@ -1,7 +1,8 @@
-// TierAccess is what tiering may do with a log. A tiered log has two starts. Everything in
-// `internal` knows only the local one; the true one is in a note beside the segments, so that a
-// replica knows it without the store. A log that these calls had to load counts as not prepared,
-// and release() unloads it again. The log's loop.
+// TierAccess has the operations that tiered storage may perform on a log. A tiered log has two
+// start offsets. The code in `internal` knows only the local one. The true one, which includes the
+// object store, is in the file moldau.tier beside the segments (the tier note), so that a replica
+// knows it without the store. A log that these calls had to load still counts as not prepared, and
+// release() unloads it again. Use on the log's loop.
 #pragma once
 
 #include <cstdint>
@@ -18,29 +19,34 @@
 
 namespace moldau::storage {
 
-// What a replica knows of its place in the partition's history. The numbers are frozen.
+// What a replica knows about how its log relates to the records in the object store. The numbers
+// are frozen.
 enum class Standing : std::uint8_t {
-  kUnknown = 0,  // it has no note: it is new, or was away when the topic became tiered
-  kPartial = 1,  // a new beginning was cut short, and the log must be emptied
-  kBehind = 2,   // the store may have records beyond its end
+  // No tier note exists: the replica is new, or was down when the topic became tiered.
+  kUnknown = 0,
+  kPartial = 1,  // TierAccess::begin_at() was interrupted, and the log must be emptied
+  kBehind = 2,   // the store may have records beyond the log's end
   kKnown = 3,
 };
 
-// Of the manifest that a log has last left records to. All is zero where nothing is known.
+// Describes the manifest (a partition's list of objects in the store) on which the log last relied
+// when it gave up or skipped local records. A field is zero if it is not known.
 struct TierBasis {
+  // The metadata::tier_switches() that the manifest's leaders had seen.
   std::int64_t switches = 0;
   CompactionMarks marks;
-  base::LeaderEpoch epoch{0};  // its highest; only with marks
+  base::LeaderEpoch epoch{0};  // the manifest's highest leader epoch; set only with `marks`
 
   friend bool operator==(const TierBasis&, const TierBasis&) = default;
 };
 
-// Where a log goes on, and what it has to know of the batches before.
+// The offset at which an emptied log continues, and what the log must know about the batches before
+// it, which only the store has.
 struct Seed {
   base::Offset log_start{0};
   base::Offset offset{0};
   std::vector<logstate::EpochEntry> epochs;
-  base::SharedBytes producers;  // a snapshot at `offset`
+  base::SharedBytes producers;  // a producer snapshot at `offset`
   TierBasis basis;
 };
 
@@ -49,25 +55,27 @@ class TierAccess {
   explicit TierAccess(Log& log) : log_(&log) {}
 
   void attach(std::shared_ptr<RemotePart> remote) const;
-  [[nodiscard]] std::shared_ptr<RemotePart> remote() const;  // null without one
+  [[nodiscard]] std::shared_ptr<RemotePart> remote() const;  // null if none is attached
 
   [[nodiscard]] Standing standing() const;
-  // It has given up or passed over records because a manifest had them.
+  // Reports whether the log has deleted or skipped records because a manifest listed them.
   [[nodiscard]] bool relies_on_store() const;
   [[nodiscard]] static TierBasis basis(const Log& log);
+  // Reports whether the tier note is on the disk.
   [[nodiscard]] bool is_saved() const;
   [[nodiscard]] rt::Task<Result<void>> save(Standing standing) const;
 
-  // Log::epochs() and Log::producers() are complete from its return to the next await.
+  // Loads the log unless it is loaded. Log::epochs() and Log::producers() are complete from the
+  // return until the caller's next await.
   [[nodiscard]] rt::Task<Result<void>> load() const;
   void release() const;
   [[nodiscard]] bool is_loaded() const;
 
-  // Of local offsets.
+  // read() and aborted() cover only offsets that the local log has.
   [[nodiscard]] rt::Task<Result<ReadResult>> read(ReadRequest request) const;
   [[nodiscard]] rt::Task<Result<std::vector<logstate::AbortedTxn>>> aborted(
       OffsetRange range) const;
-  // These two need the log loaded.
+  // segment_bases() and size_from() need the log to be loaded.
   [[nodiscard]] std::vector<base::Offset> segment_bases() const;
   struct Size {
     std::uint64_t at_least = 0;
@@ -75,17 +83,19 @@ class TierAccess {
   };
   [[nodiscard]] Size size_from(base::Offset offset) const;
 
-  // Below this offset local retention wants no records. It loads the log only when that is likely
-  // to be above the local start.
+  // Returns the offset below which local retention would delete the records. It loads the log only
+  // if that offset is likely to be above the local log start offset.
   [[nodiscard]] rt::Task<Result<base::Offset>> locally_expired() const;
-  // Raises the local start. The caller knows that the store has this log's batches below `offset`.
+  // Raises the local log start offset. The caller must know that the store has this log's batches
+  // below `offset`.
   [[nodiscard]] rt::Task<Result<void>> offload(base::Offset offset, TierBasis basis) const;
-  // As Log::delete_records_to().
+  // Raises the true log start offset, as Log::delete_records_to() does.
   [[nodiscard]] rt::Task<Result<void>> raise_start(base::Offset offset) const;
-  // Drops all local records. The standing is kBehind afterwards.
+  // Drops all local records, and continues the log at seed.offset. The standing is kBehind
+  // afterwards.
   [[nodiscard]] rt::Task<Result<void>> begin_at(Seed seed) const;
 
-  // From the call until let_compact(), no run of compaction begins. Returns when none is under way.
+  // Keeps compaction from starting a run until let_compact(). Returns once no run is under way.
   [[nodiscard]] rt::Task<> hold_compaction(rt::StopToken token) const;
   void let_compact() const;
 

@@ -1,5 +1,6 @@
-// Reads a whole file that storage writes itself. Some are far larger than rt::read_file() allows by
-// default: a producer snapshot, an index, a checkpoint of many partitions. Any loop.
+// Reads a whole file that storage has written itself. Some of these are far larger than
+// rt::read_file() allows by default: a producer snapshot, an index, a checkpoint of many
+// partitions. Any loop.
 #pragma once
 
 #include <cstddef>
@@ -12,7 +13,8 @@
 
 namespace moldau::storage::internal {
 
-// Above all that we can write: positions in a segment and sizes in Kafka's formats have 31 bits.
+// No file that storage writes is larger: positions in a segment and sizes in Kafka's formats have
+// 31 bits.
 inline constexpr std::size_t kOwnFileBytesMax = std::size_t{1} << 31;
 
 [[nodiscard, clang::coro_wrapper]] inline rt::Task<rt::IoResult<base::SharedBytes>> read_own_file(

@@ -18,10 +18,10 @@
 
 namespace moldau::storage::internal {
 
-// A follower that is catching up holds purges back until it has made no progress for this long.
+// A follower that is catching up delays purges until it has made no progress for this long.
 inline constexpr base::Duration kPurgeHoldMax = std::chrono::minutes(10);
 
-// A follower's log before it appends what it has fetched.
+// The state of a follower's log before it appends what it has fetched.
 struct FollowerLog {
   base::Offset end{0};
   bool has_records = false;
@@ -30,24 +30,27 @@ struct FollowerLog {
 
 class PurgeMark {
  public:
+  // Returns the mark, P above; 0 if the log has never purged.
   [[nodiscard]] base::Offset upto() const { return upto_; }
   void load(base::Offset stored) { upto_ = stored; }
 
-  // --- For the cleaner
-  // Only offsets below the result may be purged. Earlier runs have cleaned up to `first_dirty`.
+  // Returns the offset below which the cleaner may purge; 0 if it may purge nothing. Earlier runs
+  // have cleaned up to `first_dirty`.
   [[nodiscard]] base::Offset limit(base::Offset first_dirty, base::Instant now) const;
-  // Before readers can miss them: offsets below `end` are purged.
+  // Records that offsets below `end` are purged. Call it before readers can miss those records.
   void raise(base::Offset end);
 
-  // --- As the leader
-  // After an unclean election the log may end below its mark, and those offsets are given again.
+  // Lowers the mark to `log_end` if it is higher. After an unclean election the log may end below
+  // its mark, and those offsets are assigned again.
   void lead(base::Offset log_end);
-  // Without the hold a slow copy would have to start again after each purge, and never end.
+  // Keeps the cleaner from purging at or above the follower's fetch offset, for kPurgeHoldMax after
+  // that offset last changed. Otherwise a slow follower would have to start its copy again after
+  // each purge, and never finish.
   void hold_for(base::BrokerId follower, base::Offset fetch_offset, base::Instant now);
   void release(base::BrokerId follower);
 
-  // --- As a follower
-  // False when the log must be emptied before it takes records of this leader.
+  // Adjusts the mark before the log appends fetched records. Returns false if the log must be
+  // emptied before it takes records of this leader.
   [[nodiscard]] bool follow(base::Offset leader_mark, base::LeaderEpoch leader_epoch,
                             const FollowerLog& log);
   void truncated() { copy_epoch_ = base::kNoLeaderEpoch; }
@@ -60,8 +63,8 @@ class PurgeMark {
   };
 
   base::Offset upto_{0};
-  base::LeaderEpoch copy_epoch_{
-      -1};                   // of the leader that sent the open transactions below the mark
+  // The epoch of the leader that sent the open transactions below the mark; -1 if unknown.
+  base::LeaderEpoch copy_epoch_{-1};
   std::vector<Hold> holds_;  // at most one for each broker
 };
 

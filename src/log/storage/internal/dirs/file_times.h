@@ -1,6 +1,6 @@
-// Records without a timestamp are as old as their file, which the machine's clock has stamped.
-// FileTimes remembers, also over a restart, until when that clock may have been behind. No file
-// counts as older than that. Lives on the node's first loop.
+// Records without a timestamp are as old as their file's modification time, which comes from the
+// machine's clock. FileTimes remembers, also across a restart, until when that clock may have been
+// behind. No file counts as older than that time. Lives on the node's first loop.
 #pragma once
 
 #include <atomic>
@@ -19,13 +19,15 @@ class FileTimes {
   explicit FileTimes(rt::Loop& loop) : loop_(&loop) {}
 
   [[nodiscard]] rt::Task<> load(std::string directory);
-  // Looks at the clock, and stores what has changed. One call at a time.
+  // Checks the clock, and stores any change in moldau.clock-doubted. Calls must not overlap.
   [[nodiscard]] rt::Task<> update();
   [[nodiscard]] rt::Task<> watch(rt::StopToken token);
 
-  // When a file with that time may have been written at the latest. Any loop.
+  // Returns the latest time at which a file with the modification time `modified` may have been
+  // written. Any loop.
   [[nodiscard]] base::Timestamp corrected(base::Timestamp modified, base::Timestamp now) const;
-  // False while corrected() may come to yield an earlier time. Any loop.
+  // Returns false while the clock is not confirmed, so that corrected() may later return an earlier
+  // time. Any loop.
   [[nodiscard]] bool is_settled() const { return lowest_ms_ == kTrusted; }
 
  private:
@@ -37,8 +39,11 @@ class FileTimes {
   rt::Loop* loop_;
   std::string path_;
   base::Instant loaded_at_;
-  std::atomic<std::int64_t> behind_until_ = 0;  // kStillDoubted: the last run has not found out
-  // While the clock is not trusted: the lowest that it has been, less the monotonic one.
+  // The time in milliseconds until which the clock may have been behind; 0 if it never was.
+  // kStillDoubted if the last run ended before its clock was confirmed.
+  std::atomic<std::int64_t> behind_until_ = 0;
+  // The lowest difference between the wall clock and the monotonic clock since the wall clock was
+  // last confirmed. kTrusted while it is confirmed.
   std::atomic<std::int64_t> lowest_ms_ = kTrusted;
   std::int64_t stored_ = 0;
 };

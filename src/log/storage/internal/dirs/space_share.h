@@ -1,7 +1,7 @@
-// SpaceShare is how one loop's appends use a SpaceBudget. While the disk has ample room it takes
-// and settles a step at a time, so that small batches write to nothing that the loops share. What
-// it holds counts as taken: the budget errs towards a full disk, by at most two steps for each
-// share. One loop.
+// SpaceShare is how one loop's appends use a SpaceBudget, the count of a disk's free bytes. While
+// the disk has ample room, the share takes and settles bytes in steps, so that small batches write
+// to no memory that the loops share. Bytes that the share holds count as taken, so the budget errs
+// towards a full disk, by at most two steps for each share. One loop.
 #pragma once
 
 #include <algorithm>
@@ -17,7 +17,8 @@ class SpaceShare {
   explicit SpaceShare(SpaceBudget& budget)
       : budget_(&budget), step_(std::min(kStepMax, budget.reserve_bytes() / kStepsInReserve)) {}
 
-  // As those of SpaceBudget.
+  // take() reserves bytes for a write, and returns false if the disk has too little room. settle()
+  // reports that reserved bytes are on the disk, or never will be.
   [[nodiscard]] bool take(std::uint64_t bytes, SpaceUse use) {
     if (budget_->full()) return budget_->take(bytes, use);
     if (bytes > ahead_) {

@@ -1,6 +1,6 @@
-// CheckedSpans remembers which batches of a loop's segments had their checksums checked lately, and
-// where they lie. While the page cache still has them, the next reader gets them from there without
-// a copy and without another check. One loop.
+// CheckedSpans remembers which batches of a loop's segments had their checksums verified recently,
+// and where they lie. While the page cache still has these batches, the next reader gets them from
+// there without a copy and without another check. One loop.
 #pragma once
 
 #include <chrono>
@@ -18,34 +18,39 @@
 
 namespace moldau::storage::internal {
 
-// Whole batches that follow each other in a segment.
+// A CheckedSpan is a run of complete batches that follow each other in a segment.
 struct CheckedSpan {
-  base::Offset from{0};  // a read from here begins with its first batch
+  base::Offset from{0};  // a read from this offset begins with the span's first batch
   base::Offset upto{0};
   std::uint64_t position = 0;
   std::size_t bytes = 0;
-  bool single = false;  // it is one batch
+  bool single = false;  // the span is exactly one batch
 };
 
 class CheckedSpans {
  public:
-  // 3 MB of memory for at least 4 GB of large reads. The oldest go first.
+  // This many spans take 3 MB of memory, and cover at least 4 GB of large reads. The oldest are
+  // dropped first.
   static constexpr std::size_t kSpansMax = std::size_t{1} << 15;
-  // Another process may make the kernel drop the pages and read them again from a damaged disk.
+  // A span expires after this time, because another process may make the kernel drop the pages and
+  // read them again from a damaged disk.
   static constexpr base::Duration kTrustedFor = std::chrono::minutes(5);
 
-  // Never 0. It is another one after forget().
+  // Returns the number that identifies the segment's present content. It is never 0, and changes
+  // after forget().
   [[nodiscard]] std::uint64_t number_of(Segment& segment);
-  // Leaves out those that overlap what is known.
+  // Adds the spans, except those that overlap a known one.
   void add(Segment& segment, std::span<const CheckedSpan> spans, base::Instant now);
-  // The segment's bytes have changed, or have to be read from the disk again.
+  // Invalidates the segment's spans, because its bytes have changed or must be read from the disk
+  // again.
   static void forget(Segment& segment) { segment.checked_as = 0; }
   void expire(base::Instant now);
 
-  // The first span that begins at `from` or behind it.
+  // Returns the first span that begins at or after `from`, if there is one.
   [[nodiscard]] std::optional<CheckedSpan> first_from(const Segment& segment,
                                                       base::Offset from) const;
-  // `first` and the spans that follow it without a gap, as one, within both limits.
+  // Returns `first` merged with the spans that follow it without a gap, as far as the result stays
+  // within `upto` and `bytes_max`.
   [[nodiscard]] CheckedSpan extended(const Segment& segment, CheckedSpan first, base::Offset upto,
                                      std::size_t bytes_max) const;
   [[nodiscard]] std::size_t size() const { return spans_.size(); }

@@ -1,5 +1,5 @@
-// ChecksAhead lists the logs of a loop for which a task reads and checks what a reader will ask for
-// next (log_reader.cc). One loop.
+// ChecksAhead lists the logs of a loop for which a background task reads and verifies the batches
+// that a reader will ask for next (log_reader.cc). One loop.
 #pragma once
 
 #include <algorithm>
@@ -14,10 +14,12 @@ struct LogState;
 
 class ChecksAhead {
  public:
-  // Each has a buffer of about 1 MiB. A reader that finds no place reads when it asks.
+  // The limit on such tasks. Each has a buffer of about 1 MiB. A reader that gets no task reads its
+  // batches when it asks for them.
   static constexpr std::size_t kMax = 8;
 
-  // The reader will go on at `from`, and the task begins at `reached`. A log has one at a time.
+  // Registers a task that begins at `reached`, for a reader that will continue at `from`. Returns
+  // false if the log has a task already, or the loop has kMax.
   [[nodiscard]] bool try_begin(const LogState& log, base::Offset from, base::Offset reached) {
     if (checks_.size() == kMax) return false;
     if (std::ranges::find(checks_, &log, &Check::log) != checks_.end()) return false;
@@ -29,7 +31,7 @@ class ChecksAhead {
   }
   void end(const LogState& log) { checks_.erase(std::ranges::find(checks_, &log, &Check::log)); }
 
-  // A read from there would do the task's work a second time.
+  // Reports whether a read at `from` would repeat the work of the log's task.
   [[nodiscard]] bool brings(const LogState& log, base::Offset from) const {
     const auto check = std::ranges::find(checks_, &log, &Check::log);
     return check != checks_.end() && check->from <= from && from <= check->reached;

@@ -1,10 +1,12 @@
-// With moldau.log.defer a journaled round does not write to segments. Its batches are durable in
-// the journal, and stay in the tail cache until one write takes many of them to their segment
-// (docs/internals/decisions/0038-deferred-writes.md). DeferredWrites decides when, for the logs of
-// one committer: when a log has enough, when their memory is short, or after deferred_time.
+// With moldau.log.defer, a commit round that goes through the journal does not write to segments.
+// Its batches are durable in the journal, and stay in the tail cache until one write takes many of
+// them to their segment (docs/internals/decisions/0038-deferred-writes.md). DeferredWrites decides
+// when that happens, for the logs of one committer: when a log has enough deferred bytes, when the
+// memory for them is short, or after deferred_time.
 //
-// A log defers only into blocks that its segment has already (space_ahead.h), so that neither this
-// write nor a replay after a kill needs space for acknowledged records. One loop.
+// A log defers only batches that fit into blocks which its segment has already (space_ahead.h), so
+// that neither this write nor a replay after a kill needs disk space for acknowledged records. One
+// loop.
 #pragma once
 
 #include <cstddef>
@@ -18,31 +20,34 @@
 
 namespace moldau::storage::internal {
 
-// The barrier: afterwards the log's files have all that was durable at the call. Whoever syncs,
-// scans, copies or shortens a segment that may still grow passes it. A fetch need not, because it
-// finds deferred batches in the tail cache. After an error they stay there, and in the journal.
-// It works with the gate passed or closed, and on a log that has failed.
+// Writes the log's deferred batches, so that its files have all that was durable at the call. Other
+// comments call this the barrier. Whoever syncs, scans, copies or shortens a segment that may still
+// grow calls it first. A fetch need not, because it finds deferred batches in the tail cache. After
+// an error the batches stay there, and in the journal. The call works with the log's gate entered
+// or closed, and on a log that has failed.
 [[nodiscard]] rt::Task<Result<void>> write_deferred(LogState* log);
 
 class DeferredWrites {
  public:
   explicit DeferredWrites(StoreState& store);
 
-  // Whether all of the log's unwritten batches may be deferred.
+  // Reports whether all of the log's unwritten batches may be deferred.
   [[nodiscard]] bool accepts(const LogState& log) const;
-  // The journal has the log's next batches, up to that number in the tail.
+  // Defers the log's next batches, which the journal has, below number `end_number` in the tail
+  // cache.
   void add(LogState& log, std::uint64_t end_number);
-  // The segment has the log's batches below that number.
+  // Records that the segment has the log's batches below number `end_number` in the tail cache.
   void remove(LogState& log, std::uint64_t end_number);
-  // The log is about to be destroyed.
+  // Drops the log's deferred batches without a write, before the log is destroyed.
   void forget(LogState& log);
 
   // Begins writes if memory is short, or if nothing may be deferred any more.
   void relieve();
-  // Whether the next round should wait for room().
+  // Reports whether the memory for deferred batches is full, so that the next commit round should
+  // wait for room().
   [[nodiscard]] bool holds_up_rounds() const { return running_ > 0 && memory_ >= memory_max(); }
   [[nodiscard]] rt::Task<> room();
-  // The barrier for one of many logs.
+  // Calls write_deferred(), but waits first if too many logs are writing at once.
   [[nodiscard]] rt::Task<Result<void>> write_in_turn(LogState* log);
 
  private:
@@ -52,9 +57,9 @@ class DeferredWrites {
   [[nodiscard]] rt::Task<> write_when_old();
 
   StoreState* store_;
-  std::vector<LogState*> logs_;  // with deferred batches
+  std::vector<LogState*> logs_;  // the logs that have deferred batches
   std::size_t memory_ = 0;
-  std::size_t running_ = 0;  // tasks of begin_write()
+  std::size_t running_ = 0;  // the number of running tasks that begin_write() has started
   bool watches_age_ = false;
   rt::Semaphore turns_;
   rt::Signal changed_;

@@ -1,7 +1,7 @@
 // No checksum covers the leader epoch of a batch, so batches from the disk are compared with the
-// log's epoch cache. A batch that contradicts the cache alone is served with the cache's epoch. Two
-// neighbours in order outvote the cache, whose file has no checksum either. Segments are never
-// changed, so a wrong verdict costs no record. The log's loop.
+// log's leader epoch cache. If one batch alone contradicts the cache, it is served with the cache's
+// epoch. If a neighbouring batch supports it, the two outvote the cache, whose file has no checksum
+// either. Segments are never changed, so a wrong decision costs no record. Use on the log's loop.
 #pragma once
 
 #include <cstddef>
@@ -15,17 +15,17 @@
 namespace moldau::storage::internal {
 
 struct DoubtedBatch {
-  std::size_t position = 0;  // in the bytes that were read
+  std::size_t position = 0;  // the batch's position in the bytes that were read
   record::BatchHeader header;
 };
 
-// Those of the whole `batches` that contradict the cache, and that no neighbour among them
-// supports.
+// Returns the batches that contradict the cache, and that no neighbour within `batches` supports.
+// `batches` holds complete batches.
 [[nodiscard]] std::vector<DoubtedBatch> find_doubted_epochs(const LogState& log,
                                                             const base::SharedBytes& batches);
 
-// A copy of `batches` with the damaged epochs corrected. It reads the neighbours of the first and
-// the last batch, and means nothing when the log was truncated meanwhile.
+// Returns a copy of `batches` with the damaged epochs corrected. It reads the neighbours of the
+// first and the last batch. The result is meaningless if the log was truncated during the call.
 [[nodiscard]] rt::Task<base::SharedBytes> correct_epochs(LogState* log, base::SharedBytes batches,
                                                          std::vector<DoubtedBatch> doubted);
 

@@ -1,7 +1,7 @@
-// Who has a log to himself, if anybody: the one state that decides whether it takes appends and
-// whether its past may change, and all its transitions. Work that shares the log with appends
-// (compaction, mending, moving the log start) is no part of it, and neither is a failure, which can
-// come in any state. Pure; any loop.
+// LogStatus says which operation, if any, has exclusive use of a log. It is the one state that
+// decides whether the log takes appends and whether its existing records may change. next_status()
+// has all transitions. Work that runs beside appends (compaction, repair of damage, moving the log
+// start) is no part of it, and neither is a failure, which can come in any state. Pure; any loop.
 #pragma once
 
 #include <cstdint>
@@ -12,24 +12,24 @@ namespace moldau::storage::internal {
 enum class LogStatus : std::uint8_t {
   kOpen,
   kTruncating,         // appends are refused
-  kLeaving,            // about to be given up for a copy: nobody changes its past
-  kLeft,               // the log has other files now, and another LogState
-  kCopy,               // about to take the place of a log that is leaving: nobody else uses it
-  kClosing,            // appends are refused: it is about to be closed or removed
-  kClosingTruncating,  // and that waits for a truncation
+  kLeaving,            // a move is about to replace the log; existing records must not change
+  kLeft,               // the move has ended: the log has other files, and another LogState
+  kCopy,               // a move's copy, about to replace the kLeaving log; nobody else uses it
+  kClosing,            // appends are refused: the log is about to be closed or removed
+  kClosingTruncating,  // like kClosing, but the close waits for a truncation
 };
 
 enum class LogEvent : std::uint8_t {
   kTruncationBegins,
   kTruncationEnds,
   kMoveFinishes,  // only the last bytes are left to copy
-  kMoveLetsGo,    // whether it got that far or not
+  kMoveLetsGo,    // the move releases the log, with or without kMoveFinishes before
   kLoadedAsCopy,
   kExchanged,  // the log and its copy change places
   kCloseBegins,
 };
 
-// Nothing when the event cannot come in that state.
+// Returns the status after the event, or nothing if the event cannot occur in the status `now`.
 [[nodiscard]] constexpr std::optional<LogStatus> next_status(LogStatus now, LogEvent event) {
   using enum LogStatus;
   switch (event) {

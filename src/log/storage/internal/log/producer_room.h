@@ -22,14 +22,17 @@
 
 namespace moldau::storage::internal {
 
-// Counts the producers of all logs, and forgets finished ones if they are too many.
+// Counts the producers of all logs, and forgets finished ones if there are too many.
 void make_room_for_producers(StoreState& store);
-// After a change of the log's producers, which took `bytes_before`. May forget those of any log.
+// Updates the loop's total after a change of the log's producers, which took `bytes_before`. It may
+// forget producers of any log.
 void count_producers(LogState& log, std::size_t bytes_before);
-// For each appended or recovered batch. A recent timestamp shows that all from `offset` on are
-// recent, whatever their own timestamps say, so 2 and 4 spare their producers.
+// Call this for each appended or recovered batch. A recent timestamp shows that all batches from
+// `offset` on are recent, whatever their own timestamps say, so rules 2 and 4 above spare their
+// producers.
 void note_batch_time(LogState& log, base::Offset offset, base::Timestamp timestamp);
-// Refuses a producer that is new to the log while its owner has no room.
+// Returns an error if the batch's producer is new to the log, and `owner`, who is charged for its
+// memory, has no room for it.
 [[nodiscard]] Result<void> check_room_for_producer(LogState& log, const record::BatchHeader& header,
                                                    base::PoolOwner owner);
 

@@ -1,7 +1,8 @@
-// ReadsAhead keeps a direct read under way for each segment that a reader passes without the page
-// cache (direct_reads.h), so that the disk works while the consumer does. It holds bytes that are
-// not checked yet: the fetch that takes them does that. It knows a segment only by
-// Segment::checked_as, so whatever changes a file or replaces it makes them unreachable. One loop.
+// ReadsAhead keeps a direct read in flight for each segment whose reader bypasses the page cache
+// (direct_reads.h), so that the disk works while the consumer does. The bytes that it holds are not
+// verified yet: the fetch that takes them verifies their checksums. It identifies a segment only by
+// Segment::checked_as, so any change or replacement of the file makes the bytes unreachable. One
+// loop.
 #pragma once
 
 #include <chrono>
@@ -22,25 +23,26 @@ struct StoreState;
 class ReadsAhead {
  public:
   static constexpr std::size_t kSegmentsMax = 64;
-  // Each takes a thread. A fetch never waits for a read that has not begun: the disk of those
-  // before it may hang.
+  // The limit on reads at a time; each takes a thread. A fetch never waits for a read that has not
+  // begun, because the reads before it may be on a disk that hangs.
   static constexpr std::size_t kRunningMax = 2;
   static constexpr base::Duration kKeptFor = std::chrono::seconds(10);
 
-  // Where a reader will go on.
+  // The place in the segment's file at which a reader will continue, and how much it will need.
   struct Next {
     std::uint64_t position = 0;
-    std::size_t batch_bytes = 0;  // 0: unknown
+    std::size_t batch_bytes = 0;  // the size of the batch at `position`; 0 if unknown
     std::size_t fetch_bytes = 0;
   };
 
   ReadsAhead(StoreState& store, rt::Loop& loop)
       : store_(&store), turns_(loop, kRunningMax), arrived_(loop) {}
 
-  // Begins a read, unless that batch is here already or LogStoreOptions::read_ahead_bytes_max
-  // leaves no room.
+  // Begins a read, unless the next batch has been read already or
+  // LogStoreOptions::read_ahead_bytes_max leaves no room.
   void expect(Segment& segment, const Next& next);
-  // What was read from there on, once it has arrived; empty when there is nothing.
+  // Returns the bytes that were read ahead from `position` on, once they have arrived. The result
+  // is empty if there are none.
   [[nodiscard]] rt::Task<base::SharedBytes> take(const Segment* segment, std::uint64_t position);
   void drop(const Segment& segment);
 
@@ -48,10 +50,12 @@ class ReadsAhead {
   struct Piece {
     std::uint64_t position = 0;
     std::size_t length = 0;
-    bool under_way = false;  // a task reads it, or waits for its turn
+    bool under_way = false;  // a task is reading the piece, or is queued to
     bool begun = false;
     base::SharedBytes bytes;
-    std::size_t fetch_bytes = 0;  // the most: a fetch offers its last partition only a rest
+    // The largest fetch size seen, because a fetch offers its last partition only the bytes that
+    // are left.
+    std::size_t fetch_bytes = 0;
     base::Instant used_at;
 
     [[nodiscard]] bool has(std::uint64_t from, std::size_t size) const {
@@ -65,7 +69,8 @@ class ReadsAhead {
   rt::Task<> expire();
 
   StoreState* store_;
-  std::map<std::uint64_t, Piece> pieces_;  // one that is under way stays
+  // By Segment::checked_as. A piece is not erased while it is under_way.
+  std::map<std::uint64_t, Piece> pieces_;
   std::size_t bytes_ = 0;
   bool expiring_ = false;
   rt::Semaphore turns_;

@@ -1,5 +1,5 @@
-// The file that keeps a log's TierBasis. It is not part of the tier's note, because older releases
-// take a longer note for damaged. The log's loop.
+// The format of the file that stores a log's TierBasis (tier_access.h). It is not part of the file
+// moldau.tier, because older releases treat a longer moldau.tier as damaged. Use on the log's loop.
 #pragma once
 
 #include <optional>

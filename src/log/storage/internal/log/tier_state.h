@@ -1,4 +1,5 @@
-// What a log has because its topic is tiered, and the note that keeps it: see tier_access.h.
+// The state that a log has because its topic uses tiered storage, and the file moldau.tier (the
+// tier note) that stores it. See tier_access.h.
 #pragma once
 
 #include <memory>
@@ -15,11 +16,13 @@
 namespace moldau::storage::internal {
 
 inline constexpr std::string_view kTierNoteName = "moldau.tier";
-// The log start is the local start.
+// As TierNote::start, this value means that the log start offset is the local log start offset.
 inline constexpr base::Offset kNoRemoteStart{INT64_MAX};
 
 struct TierNote {
-  base::Offset start = kNoRemoteStart;  // counts only below the local start
+  // The log start offset, including records in the object store. It counts only if it is below the
+  // local log start offset.
+  base::Offset start = kNoRemoteStart;
   Standing standing = Standing::kKnown;
   bool relies_on_store = false;
 
@@ -29,7 +32,7 @@ struct TierNote {
 [[nodiscard]] std::string tier_note_text(const TierNote& note);
 [[nodiscard]] std::optional<TierNote> parse_tier_note(std::string_view text);
 
-// It goes along when the log moves to another directory.
+// A log's tiering state in memory. It is carried over when the log moves to another directory.
 struct TierState {
   explicit TierState(rt::Loop& loop) : note_mutex(loop) {}
 
@@ -43,25 +46,27 @@ struct TierState {
 };
 
 TierState& tier_of(LogState& log);
-// The true log start.
+// Returns the log start offset, including records that only the object store has.
 [[nodiscard]] inline base::Offset first_offset(const LogState& log) {
   return log.tier == nullptr ? log.log_start : std::min(log.tier->note.start, log.log_start);
 }
 [[nodiscard]] inline bool has_remote_part(const LogState& log) {
   return first_offset(log) < log.log_start;
 }
-// Whether retention has to leave the segments to tiering.
+// Reports whether retention must leave the deletion of local segments to tiered storage.
 [[nodiscard]] inline bool is_offloaded(const LogState& log) {
   const LogOptions& options = *log.options;
   return options.tiered &&
          (has_remote_part(log) || (!options.cleanup_compact && !options.tier_copy_disabled));
 }
 
-// Before the log is loaded. Without a readable note the log start is taken to be 0, because too
-// low a start delays readers and too high a start makes them skip.
+// Reads the tier note, before the log is loaded. Without a readable note the log start is taken to
+// be 0, because too low a start only delays readers, while too high a start makes them skip
+// records.
 [[nodiscard]] rt::Task<Result<void>> read_tier_note(LogState* log);
 
-// Changes the note durably, and then in memory. What is not given stays.
+// The argument of change_tier_note(), which changes the note durably and then in memory. A field
+// that is not set leaves the note's value as it is.
 struct NoteChange {
   std::optional<base::Offset> start;
   std::optional<base::Offset> start_at_least;

@@ -1,6 +1,6 @@
-// An empty file N.E.unshared says that no other replica has seen the record at offset N in leader
-// epoch E, nor any behind it. The note is void once the log has another record there. The log's
-// loop.
+// The empty file N.E.unshared says that no other replica has seen the record at offset N in leader
+// epoch E, nor any later record. The note has no meaning once the log has another record at N. See
+// note_files.h. Use on the log's loop.
 #pragma once
 
 #include "rt/task.h"
@@ -12,7 +12,8 @@ namespace moldau::storage::internal {
 
 // Records a note that was found while the log is being loaded.
 void take_unshared_note(LogState& log, const Note& found);
-// Both are durable when they return. The caller keeps the log from moving.
+// These create the note for LogState::unshared, and remove all such notes. The change is durable
+// when they return. The caller must keep the log from moving to another directory.
 [[nodiscard]] rt::Task<Result<void>> save_unshared_note(LogState* log);
 [[nodiscard]] rt::Task<Result<void>> remove_unshared_notes(LogState* log);
 

@@ -1,7 +1,8 @@
-// Sets aside the records that a truncation is about to cut off (storage/dropped_files.h). A segment
-// that goes whole gets a second name, which takes no space; of the one that is cut, the rest is
-// copied. The log itself does not change, so a crash leaves at worst records in both places, and a
-// repetition finds its files there. The log's loop.
+// Saves the records that a truncation is about to remove in separate files
+// (storage/dropped_files.h). A segment that is removed entirely gets a second name, which takes no
+// space. From the segment that is truncated, the removed part is copied. The log itself does not
+// change, so a crash at worst leaves records in both places, and a second attempt finds its files
+// there. Use on the log's loop.
 #pragma once
 
 #include <cstdint>
@@ -14,24 +15,28 @@
 
 namespace moldau::storage::internal {
 
+// The records that a truncation removes: those of the segment `cut` from `position` on, where the
+// offset is `from`, and all later segments.
 struct DroppedTail {
-  SegmentRef cut;  // null: all segments go
+  SegmentRef cut;  // null if all segments are removed
   std::uint64_t position = 0;
   base::Offset from{0};
 };
 
-// Durable when it returns. After an error, such as a full disk, the log must not be cut. The caller
-// has stopped the appends, and has not entered the gate.
+// Saves the records of `tail`, durably. After an error, such as a full disk, the log must not be
+// truncated. The caller has stopped the appends, and has not entered the log's gate.
 [[nodiscard]] rt::Task<Result<void>> keep_dropped(LogState* log, DroppedTail tail, Keep keep);
 
-// What a deletion takes: the segments before `cut`, and that one up to the position.
+// The records that a deletion at the log's start removes: the segments before `cut`, and `cut`
+// itself up to `position`.
 struct DroppedHead {
   SegmentRef cut;
   std::uint64_t position = 0;
   base::Offset upto{0};
 };
 
-// As keep_dropped(), but the caller has entered the gate, and appends may go on.
+// Saves the records of `head`, durably. Unlike with keep_dropped(), the caller has entered the
+// log's gate, and appends may continue.
 [[nodiscard]] rt::Task<Result<void>> keep_head(LogState* log, DroppedHead head);
 
 }  // namespace moldau::storage::internal

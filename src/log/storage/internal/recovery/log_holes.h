@@ -1,11 +1,13 @@
-// Finds the holes of a log (storage/holes.h), and fills them. An empty file N.wanted says that the
-// segment with offset N may have holes for which other replicas are still to be asked. Unlike a
-// loss it does not keep the replica from leading. N.gone follows it when none has the records,
-// since only a read of the whole log would find the hole again.
+// Finds and fills the holes of a log: offsets whose records were lost to damage (storage/holes.h).
+// The empty file N.wanted says that the segment with offset N may have holes for which other
+// replicas are still to be asked. Unlike N.lost (log_loss.h), it does not keep the replica from
+// leading. N.gone takes its place when no replica has the records, since only a read of the whole
+// log would find the hole again.
 //
-// A filled segment is written anew, and takes the place of the old one as compaction's do. What
-// follows from the batches is then rebuilt. Filling happens only while the log has a loss, so a
-// start that finds both notes rebuilds that again. The log's loop.
+// A filled segment is written as a new file, and replaces the old one as a compacted segment does.
+// The producer snapshots and transaction indexes are then rebuilt. Holes are filled only while the
+// log has a .lost file, so a start that finds both .lost and .wanted rebuilds them again. Use on
+// the log's loop.
 #pragma once
 
 #include <vector>
@@ -18,19 +20,22 @@
 
 namespace moldau::storage::internal {
 
-// kCorruptMessage from either: mending may help.
+// Scans the segments that the .lost and .wanted files name. If this or fill_holes() fails with
+// kCorruptMessage, it may succeed after the damage is taken out (log_mending.h).
 [[nodiscard]] rt::Task<Result<Holes>> find_holes(LogState* log);
-// The patches ascend, and lie in one segment.
+// Replaces placeholders by the batches of `patches`, which must ascend and lie in one segment.
 [[nodiscard]] rt::Task<Result<void>> fill_holes(LogState* log, const std::vector<Patch>* patches,
                                                 base::Offset compacted_upto);
 
+// Adds a .wanted note in memory only.
 void want_later(LogState& log, base::Offset offset);
-// Writes the notes that only memory has, durably.
+// Creates the .wanted files for the notes that only memory has, durably.
 [[nodiscard]] rt::Task<Result<void>> save_wanted(LogState* log);
 [[nodiscard]] rt::Task<Result<void>> forget_wanted(LogState* log, std::vector<base::Offset> notes);
 
+// Creates a .gone file for each offset, durably.
 [[nodiscard]] rt::Task<Result<void>> note_gone(LogState* log, std::vector<base::Offset> offsets);
-// Those at and above `from`, and those below the log's start.
+// Removes the .gone files at and above `from`, and those below the log start offset.
 [[nodiscard]] rt::Task<Result<void>> forget_gone(LogState* log, base::Offset from);
 
 }  // namespace moldau::storage::internal

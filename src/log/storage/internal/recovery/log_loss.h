@@ -1,6 +1,7 @@
-// What a replica remembers of records that damage took: an empty file with the first lost offset in
-// its name, from before the damage is taken out until the records are truncated away to be fetched
-// again, or given up. Without it a mended log looks whole, and could lead. The log's loop.
+// A replica remembers that damage destroyed records by the empty file N.lost, where N is the first
+// lost offset. The file is created before the damage is taken out. It stays until the log is
+// truncated so that the records are fetched again, or until they are given up. Without it a
+// repaired log would look complete, and could lead. Use on the log's loop.
 #pragma once
 
 #include <string>
@@ -13,13 +14,13 @@
 
 namespace moldau::storage::internal {
 
-// The file alone, for a log that is not open.
+// Creates the .lost file durably, in the directory of a log that is not open.
 [[nodiscard]] rt::Task<Result<void>> write_loss(rt::Disk* disk, std::string directory,
                                                 base::Offset from);
 
-// Both are durable when they return.
+// Creates the .lost file of an open log durably, and notifies the log's listener.
 [[nodiscard]] rt::Task<Result<void>> remember_loss(LogState* log, base::Offset from);
-// Those at and above `from`.
+// Removes the .lost files at and above `from`, durably.
 [[nodiscard]] rt::Task<Result<void>> forget_losses(LogState* log, base::Offset from);
 
 }  // namespace moldau::storage::internal

@@ -1,4 +1,5 @@
-// Writes a finished segment anew, with patches in the place of its placeholders. The log's loop.
+// Writes a copy of a finished segment, in which batches from other replicas replace the
+// placeholders for lost records (storage/holes.h). Use on the log's loop.
 #pragma once
 
 #include <vector>
@@ -10,8 +11,8 @@
 
 namespace moldau::storage::internal {
 
-// The new segment is open, and its files are synced under the names that replace_segments() takes.
-// kRecordListTooLarge: it would not fit into one file.
+// Returns the new segment, open, with its files synced under the names that replace_segments()
+// expects. Fails with kRecordListTooLarge if the result would not fit into one file.
 [[nodiscard]] rt::Task<Result<SegmentRef>> write_patched_segment(LogState* log, SegmentRef old,
                                                                  const std::vector<Patch>* patches);
 
