@@ -1,5 +1,5 @@
-// Who may do what on a node, and what is written down about it: the authorizer, the audit trail,
-// and what HTTP gives away. Values; any loop.
+// The settings that say who may do what on a node, and what is recorded about it: the authorizer,
+// the audit trail, and what the HTTP listener exposes. Values; any loop.
 #pragma once
 
 #include <cstdint>
@@ -16,23 +16,25 @@ struct AccessSettings {
   bool acls = false;  // the authorizer is on
   std::vector<std::string> super_users;
   bool open_without_acls = false;
-  // They serve super users before the ACLs are loaded. Upper case.
+  // The names, in upper case, of the listeners that serve super users before the ACLs are loaded.
   std::vector<std::string> early_listeners;
   std::int32_t acls_max = 0;
 
   bool audit = false;
-  std::string audit_file;       // empty: none
-  std::int32_t audit_rate = 0;  // entries a second, of each kind on each core
+  std::string audit_file;       // the path of the audit file; empty if there is none
+  std::int32_t audit_rate = 0;  // the limit on entries a second, for each kind and core
 
-  std::string link_key_file;  // empty: the credentials of links are stored as they are
+  // The file with the keys that encrypt the credentials of cluster links. If empty, they are stored
+  // as they are.
+  std::string link_key_file;
 
-  bool http_data = false;            // /v1 without logins, to other machines too
-  bool http_data_localhost = false;  // the same, if the request names this machine
+  bool http_data = false;            // serve /v1 without a login, also to other machines
+  bool http_data_localhost = false;  // serve /v1 without a login if the request names this machine
   bool console_write = false;        // the web console may change the cluster
   bool http_metrics_login = false;   // /metrics needs Describe on the cluster
 };
 
-// The principals of a value of super.users.
+// Returns the principals in a value of super.users.
 [[nodiscard]] std::vector<std::string> parse_super_users(std::string_view text);
 
 }  // namespace moldau::config

@@ -1,6 +1,6 @@
-// The topic of the audit trail, and the bounds on its settings that keep the trail going. The
-// controller refuses a setting beyond them. Brokers hold the topic to them whatever it has stored
-// or inherits. Pure; any loop.
+// The topic of the audit trail, and the bounds on its settings that keep the trail working. The
+// controller refuses a setting outside the bounds. Brokers apply the bounds whatever the topic has
+// stored or inherits. Pure; any loop.
 #pragma once
 
 #include <expected>
@@ -12,23 +12,24 @@
 
 namespace moldau::config {
 
-// Clients read it like any topic; nobody can produce to it.
+// Clients can read the audit topic like any other, but cannot produce to it.
 inline constexpr std::string_view kAuditTopic = "__moldau_audit";
 inline constexpr std::string_view kAuditPartitionsWarning =
     "the audit trail uses only partition 0 of __moldau_audit, so further partitions stay empty";
 
-// In a data directory: a line for each loss that a command has accepted while the node was stopped.
-// The node's next start puts them into the trail (frozen).
+// This file in a data directory has a line for each loss of data that a command accepted while the
+// node was stopped. The node's next start adds them to the audit trail. The name is frozen.
 inline constexpr std::string_view kAuditNotesFile = "moldau.audit-notes";
 
-// What the topic is created with.
+// Returns the settings with which the audit topic is created.
 [[nodiscard]] Values audit_topic_settings();
 
-// The nearest settings under which the topic takes every entry, and keeps it long enough to be
-// read.
+// Returns the settings nearest to `topic` under which the audit topic accepts every entry, and
+// keeps it long enough to be read.
 [[nodiscard]] TopicConfig within_audit_bounds(TopicConfig topic);
 
-// Only what differs from `before` is checked, so an older release's setting blocks no other change.
+// Returns an error if a setting in `next` is outside the bounds. Only settings that differ from
+// `before` are checked, so one that an older release stored blocks no other change.
 [[nodiscard]] std::expected<void, std::string> check_audit_topic(const Values& next,
                                                                  const Values& before);
 

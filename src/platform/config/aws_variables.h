@@ -1,4 +1,5 @@
-// The AWS_* variables that AWS's own tools read, as settings of the object store. Pure.
+// Turns the AWS_* environment variables that AWS's own tools read into settings of the object
+// store. Pure.
 #pragma once
 
 #include "config/properties.h"
@@ -6,8 +7,9 @@
 
 namespace moldau::config {
 
-// Only when moldau.tier.url names S3. A setting beats a variable, and credentials come whole from
-// one source: the settings, else the variables' access key, web identity or container endpoint.
+// Sets properties from the variables, but only if moldau.tier.url names S3. A setting takes
+// precedence over a variable. All credentials come from one source: the settings, or else the
+// variables' access key, web identity or container endpoint.
 void apply_aws_variables(const Values& environment, Properties& properties);
 
 }  // namespace moldau::config

@@ -1,4 +1,4 @@
-// The settings moldau.balance.*. Values; any loop.
+// The settings moldau.balance.*, which control the automatic moves of replicas. Values; any loop.
 #pragma once
 
 #include <cstdint>
@@ -26,10 +26,11 @@ struct BalanceSettings {
   friend bool operator==(const BalanceSettings&, const BalanceSettings&) = default;
 };
 
-// A value for one broker counts only for the rate, so that the plan does not depend on which node
-// is the active controller. A stored value that does not parse gives way to the next layer.
+// Returns the settings in force. A value for one broker counts only for the rate, so that the plan
+// does not depend on which node is the active controller. A stored value that does not parse is
+// skipped in favour of the next layer.
 [[nodiscard]] BalanceSettings resolve_balance(const Layers& layers);
-// The same as resolve_balance().enabled, and cheap enough for each heartbeat.
+// Returns resolve_balance().enabled, cheaply enough for each heartbeat.
 [[nodiscard]] bool is_balance_enabled(const Layers& layers);
 
 }  // namespace moldau::config

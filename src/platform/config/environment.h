@@ -15,8 +15,9 @@
 
 namespace moldau::config {
 
+// A SCRAM user that is created when the data directories are first formatted.
 struct FirstUser {
-  std::string mechanism;  // of SCRAM
+  std::string mechanism;  // the name of the SCRAM mechanism
   std::string name;
   base::Secret password;
 
@@ -27,7 +28,8 @@ struct FirstUser {
 struct FirstFormat {
   std::optional<std::string> cluster_id;
   std::string initial_controllers;  // id@host:port:directory-id,...
-  // Without an id, the static voters may stand in for one: Apache's image needs none either.
+  // If true and cluster_id is unset, the id may be derived from the static voters. Apache's image
+  // needs no id either.
   bool id_from_voters = false;
   bool forbidden = false;
   std::vector<FirstUser> users;
@@ -37,9 +39,9 @@ struct FirstFormat {
 
 struct AppliedEnvironment {
   Values variables;  // for each key that was set, the variable's name
-  // Their keys are variables, and their messages begin with those.
+  // The key of each problem is a variable's name, and its message begins with that name.
   std::vector<Problem> problems;
-  // About variables that may be misspelt or missing. They stop no start.
+  // Messages about variables that may be misspelt or missing. They do not stop a start.
   std::vector<std::string> hints;
   FirstFormat first_format;
 };

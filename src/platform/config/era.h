@@ -1,6 +1,7 @@
-// An era is a stretch of a cluster's history in which its disks did not go back. The metadata and
-// the store each hold the newest one that they have seen. docs/internals/eras.md has the protocol.
-// The names and the text are frozen. Values; any loop.
+// An era is a stretch of a cluster's history in which its disks were not restored from a copy. The
+// metadata and the object store each hold the newest era that they have seen. The cluster regularly
+// updates both, which is called a step; a copy of its disks then lacks the store's last step.
+// docs/internals/eras.md has the protocol. The names and the text are frozen. Values; any loop.
 #pragma once
 
 #include <cstdint>
@@ -22,12 +23,13 @@ inline constexpr std::string_view kEraKey = "era";
 inline constexpr std::uint32_t kEraChangeTag = 19'931;
 
 struct Era {
-  base::Uuid chain;  // of a cluster, and of all copies of its disks
+  base::Uuid chain;  // a random id that a cluster shares with all copies of its disks
   base::Uuid id;
   // Every partition got this leader epoch when the era began. It is 0 in the first era, and orders
   // the eras of a chain.
   base::LeaderEpoch first_epoch{0};
-  // Each step counts up and draws a stamp, so that two copies never take the same step.
+  // Each step increments `step` and draws a random `stamp`, so that two copies never take the same
+  // step.
   std::int64_t step = 0;
   base::Uuid stamp;
   bool is_copy = false;  // the cluster may only read the store
@@ -43,9 +45,11 @@ enum class EraOrder : std::uint8_t {
   kBehind,  // the store lacks the last step, or has gone back
   kParted,  // the store has a step that this metadata has not taken
 };
+// Returns how the object store's era relates to the metadata's.
 [[nodiscard]] EraOrder compare_eras(const Era& in_store, const Era& in_metadata);
 
-// Whether an era or a fork with that first epoch begins between the two leader epochs.
+// Reports whether an era or a fork whose first leader epoch is `first` begins after `before`, and
+// no later than `now`.
 [[nodiscard]] constexpr bool begins_between(base::LeaderEpoch first, base::LeaderEpoch before,
                                             base::LeaderEpoch now) {
   return first > base::LeaderEpoch(0) && before < first && first <= now;

@@ -1,5 +1,5 @@
-// The settings with which Kafka keeps somebody out, and which this node cannot enforce. A node
-// that starts with one is more open than its settings say. Pure; any loop.
+// A guard is a setting with which Apache Kafka restricts access, and which this node cannot
+// enforce. A node that starts with one is more open than its settings say. Pure; any loop.
 #pragma once
 
 #include <optional>
@@ -7,8 +7,9 @@
 
 namespace moldau::config {
 
-// A sentence that says what is not prevented. Nothing when the name, which may have a listener's
-// prefix, is no such guard, or when the value asks only for what this node does anyway.
+// Returns a sentence that says what the node fails to prevent. Returns nothing if `broker_name`,
+// which may have a listener's prefix, is no such guard, or if the value asks only for what this
+// node does anyway.
 [[nodiscard]] std::optional<std::string_view> unenforced_guard(std::string_view broker_name,
                                                                std::string_view value);
 

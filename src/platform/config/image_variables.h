@@ -10,11 +10,11 @@
 namespace moldau::config {
 
 enum class VariableUse : std::uint8_t {
-  kKey,          // its value is that of the key `target`
-  kOtherName,    // it stands for the variable `target`
-  kSecretsPath,  // it names a file of /etc/kafka/secrets, whose path is the value of `target`
-  kSecretsText,  // the same, and the file's text is the value
-  kCommand,      // a shell would run it to learn the value of `target`
+  kKey,          // the variable's value is that of the key `target`
+  kOtherName,    // the variable is an alias of the variable `target`
+  kSecretsPath,  // the value names a file in /etc/kafka/secrets; `target` gets its path
+  kSecretsText,  // like kSecretsPath, but `target` gets the file's text
+  kCommand,      // the value is a shell command that would print the value of `target`
   kTls,          // internal/environment_tls.cc reads it
   kLogins,       // internal/environment_logins.cc reads it
   kCluster,      // internal/environment_cluster.cc reads it

@@ -1,5 +1,5 @@
-// How records come in without a producer: the limits of the HTTP listener, OTLP, syslog and
-// client metrics. Values; any loop.
+// The settings for records that arrive without a Kafka producer: through the HTTP listener, OTLP,
+// syslog and client metrics. Values; any loop.
 #pragma once
 
 #include <algorithm>
@@ -15,7 +15,7 @@ struct SyslogListener {
   Transport transport = Transport::kTcp;
   std::string host;  // empty: all addresses
   std::uint16_t port = 0;
-  std::string url;  // as it is written
+  std::string url;  // the listener's URL as the setting spells it
 
   friend bool operator==(const SyslogListener&, const SyslogListener&) = default;
 };
@@ -26,7 +26,7 @@ struct IntakeSettings {
   std::int64_t http_queued_bytes_max = 0;
   std::string otlp_topic;
 
-  std::string client_metrics_topic;  // empty: they are not collected
+  std::string client_metrics_topic;  // empty if client metrics are not collected
   std::int32_t telemetry_bytes_max = 0;
 
   std::vector<SyslogListener> syslog_listeners;

@@ -1,4 +1,4 @@
-// Java's options, as KAFKA_OPTS has them. Pure.
+// Reads Java command-line options, such as those in KAFKA_OPTS. Pure.
 #pragma once
 
 #include <string>
@@ -6,7 +6,7 @@
 
 namespace moldau::config {
 
-// The value of the last -DNAME=VALUE; empty without one.
+// Returns the value of the last -DNAME=VALUE; empty if there is none.
 [[nodiscard]] inline std::string java_property(std::string_view options, std::string_view name) {
   const std::string option = "-D" + std::string(name) + "=";
   const std::size_t at = options.rfind(option);
@@ -15,7 +15,7 @@ namespace moldau::config {
   return std::string(options.substr(0, options.find_first_of(" \t\r\n")));
 }
 
-// The path of the JAAS file; empty without one.
+// Returns the path of the JAAS file; empty if the options name none.
 [[nodiscard]] inline std::string java_jaas_file(std::string_view options) {
   std::string path = java_property(options, "java.security.auth.login.config");
   // Java also takes a second `=`, and a URL.

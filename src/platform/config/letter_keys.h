@@ -1,4 +1,5 @@
-// The settings of a group that order dead letters. Pure; any loop.
+// The settings with which a share group sends undeliverable records to a dead-letter topic. Pure;
+// any loop.
 #pragma once
 
 #include <string_view>

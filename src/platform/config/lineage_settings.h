@@ -1,5 +1,7 @@
-// What moldau.version 3 adds to link_settings.h: a topic's history, and the controller's notes of
-// linked topics that were deleted. The names and texts are frozen. Values; any loop.
+// What moldau.version 3 adds to link_settings.h: a linked topic's lineage, which is its history of
+// promotions, and the controller's notes about linked topics that were deleted. A term is the time
+// in which one cluster accepts writes for the topic. The names and texts are frozen. Values; any
+// loop.
 #pragma once
 
 #include <cstdint>
@@ -12,37 +14,40 @@
 
 namespace moldau::config {
 
-// All topic settings of that level begin so, and lowering the level removes them.
+// All topic settings of moldau.version 3 have this prefix. Lowering the version removes them.
 inline constexpr std::string_view kLineageKeyPrefix = "moldau.link.lineage.";
-// The text of link_state/lineage.h.
+// Holds the topic's terms, in the text format of link_state/lineage.h.
 inline constexpr std::string_view kLineageTermsKey = "moldau.link.lineage.terms";
-// The ids of the topics that a mirror's records pass through, from its source to their writer.
+// Holds the ids of the topics that a mirror topic's records pass through, from its direct source to
+// the topic that producers write.
 inline constexpr std::string_view kLineageChainKey = "moldau.link.lineage.chain";
-// The term for which the topic last gave up a divergent tail. Its mirrors may have that tail too.
+// Holds the term for which the topic last truncated divergent records. Mirrors of the topic may
+// have those records too.
 inline constexpr std::string_view kLineageRewoundKey = "moldau.link.lineage.rewound";
-// How far the log had the records of merging regions when its last term began.
+// Holds how far the log had merged the records of other regions when its last term began.
 inline constexpr std::string_view kLineageImportedKey = "moldau.link.lineage.imported";
-// How far the records of former writers are merged from their successors.
+// Holds how far the records of former writers have been merged from the topics that succeeded them.
 inline constexpr std::string_view kLineageClaimedKey = "moldau.link.lineage.claimed";
 
-// The values of moldau.link.merged. Before release 0.4.0 it is "true" for both.
+// The values of moldau.link.merged, for a topic that was merged with and without compaction.
+// Releases before 0.4.0 store "true" for both.
 inline constexpr std::string_view kMergedAsTable = "table";
 inline constexpr std::string_view kMergedAsUnion = "union";
 
-// Whether the topic was merged with compaction and has none now, or the other way round.
+// Reports whether the topic was merged with compaction and has none now, or the other way round.
 [[nodiscard]] inline bool has_left_merge_kind(const Values& topic, bool compacted) {
   return text_at(topic, kLinkMergedKey) == (compacted ? kMergedAsUnion : kMergedAsTable);
 }
 
-// The ConfigRecords of this type hold the notes. The resource has the topic's name, and each key is
-// the id of a topic that had this name.
+// ConfigRecords of this resource type hold the DeletionNotes. The resource has the topic's name,
+// and each key is the id of a deleted topic that had this name.
 inline constexpr std::int8_t kDeletionResourceType = 110;
 
 struct DeletionNote {
   std::string topic_id;
-  std::int64_t number = 0;  // a later note has a higher one
-  std::string term;         // that the topic was written in; empty for a mirror
-  // The terms before it, with commas between.
+  std::int64_t number = 0;  // a later note has a higher number
+  std::string term;         // the term in which the topic was written; empty for a mirror topic
+  // The terms before `term`, separated by commas.
   std::string earlier_terms = {};
 
   [[nodiscard]] std::string value() const {

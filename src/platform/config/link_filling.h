@@ -1,6 +1,6 @@
-// A mirror is filling while it is a table that lacks part of its source: during its first copy, and
-// after a failback has truncated it. Whoever would take it for the whole table refuses meanwhile.
-// Values; any loop.
+// A compacted mirror topic is "filling" while it lacks part of its source topic: during its first
+// copy, and after a failback has truncated it. Operations that would treat it as a complete table
+// refuse to run meanwhile. Values; any loop.
 #pragma once
 
 #include <string_view>
@@ -9,7 +9,8 @@
 
 namespace moldau::config {
 
-// Set until each partition has reached an end that its source had afterwards (frozen).
+// This key is set until each partition has reached an end offset that the source had after the
+// filling began. The name is frozen.
 inline constexpr std::string_view kLinkFillingKey = "moldau.link.filling";
 inline constexpr std::string_view kFillingText =
     "the topic is a mirror that is not whole yet; moldau link describe shows how far it is";

@@ -1,6 +1,6 @@
-// The settings that would empty a topic that the cluster keeps for itself. The controller refuses
-// such a setting. Brokers pass over one that a topic has stored or inherits. The topics are listed
-// in metadata/reserved_topics.h. Pure; any loop.
+// Bounds on the settings that would delete the records of an internal topic. The controller refuses
+// such a setting. Brokers ignore one that a topic has stored or inherits.
+// metadata/reserved_topics.h lists the topics. Pure; any loop.
 #pragma once
 
 #include <cstdint>
@@ -14,26 +14,28 @@
 
 namespace moldau::config {
 
+// Which records of an internal topic must be kept.
 enum class OwnRecords : std::uint8_t {
   kCompacted,   // a coordinator needs the last record of each key
   kPruned,      // a coordinator needs all records that it has not deleted itself
-  kAuditTrail,  // audit_topic.h
+  kAuditTrail,  // the bounds of audit_topic.h apply
 };
 
 struct OwnTopic {
   std::string_view name;
   OwnRecords records;
-  std::string_view content;  // for messages
+  std::string_view content;  // what the topic holds, in words for error messages
 };
 
-// The settings that a broker goes by.
+// Returns the settings that a broker applies: those of `topic`, brought within the bounds.
 [[nodiscard]] TopicConfig within_bounds(OwnRecords records, TopicConfig topic);
 
-// Adds what a new topic must not inherit from brokers: those of Kafka and of older releases have no
-// bounds.
+// Adds to `values` the settings that a new topic must not inherit from the brokers, because brokers
+// of Apache Kafka and of older releases apply no bounds.
 void add_needed_settings(OwnRecords records, Values& values);
 
-// Only what differs from `before` is checked, so an older release's setting blocks no other change.
+// Returns an error if a setting in `next` is outside the bounds. Only settings that differ from
+// `before` are checked, so one that an older release stored blocks no other change.
 [[nodiscard]] std::expected<void, std::string> check_own_topic(const OwnTopic& topic,
                                                                const Values& next,
                                                                const Values& before);

@@ -1,5 +1,6 @@
-// Reads principals, for every setting, command and request, and tells when one can match no client.
-// A restriction that matches nothing looks like protection. Pure; any loop.
+// Parses principals for every setting, command and request, and detects those that can match no
+// client. That matters because a restriction that matches nothing looks like protection. Pure; any
+// loop.
 #pragma once
 
 #include <optional>
@@ -16,15 +17,15 @@ struct PrincipalParts {
   std::string_view name;
 };
 
-// As Kafka reads TYPE:NAME: either part may be empty. Nothing without a colon.
+// Parses TYPE:NAME as Kafka does: either part may be empty. Returns nothing without a colon.
 [[nodiscard]] std::optional<PrincipalParts> parse_principal(std::string_view text
                                                             [[clang::lifetimebound]]);
 
-// Why a rule does not match what its author has meant.
+// Explains why a rule, such as an ACL, does not match what its author meant.
 struct Mismatch {
-  std::string why;      // a clause, with what to write instead
+  std::string why;      // a clause with the reason, and what to write instead
   bool certain = true;  // false if a client or a resource could have such a name
-  std::string rule{};   // "the ACL ..."; empty for a part of a rule
+  std::string rule{};   // such as "the ACL ..."; empty if only a part of a rule was checked
 
   [[nodiscard]] std::string verdict() const {
     return rule + (certain ? " matches nothing" : " probably matches nothing");
@@ -32,11 +33,13 @@ struct Mismatch {
   [[nodiscard]] std::string text() const { return verdict() + ": " + why; }
 };
 
-// For a name that clients choose freely, such as a group id. A wildcard is the caller's to handle.
+// Checks a name that clients choose freely, such as a group id. The caller must handle wildcards.
+// This and the next two functions return nothing if the name looks right.
 [[nodiscard]] std::optional<Mismatch> name_mismatch(std::string_view name);
 [[nodiscard]] std::optional<Mismatch> user_name_mismatch(std::string_view name);
 [[nodiscard]] std::optional<Mismatch> principal_mismatch(std::string_view principal);
-// Of a broker setting. Empty for a key that names no principals.
+// Checks the principals in a broker setting. The result is empty for a key that names no
+// principals.
 [[nodiscard]] std::vector<Mismatch> setting_mismatches(std::string_view key,
                                                        std::string_view value);
 
@@ -45,7 +48,7 @@ struct RegionBinding {
   std::string_view region;
 };
 
-// One entry of moldau.residency.principals. Nothing without an equals sign.
+// Parses one entry of moldau.residency.principals. Returns nothing without an equals sign.
 [[nodiscard]] std::optional<RegionBinding> parse_region_binding(std::string_view text
                                                                 [[clang::lifetimebound]]);
 

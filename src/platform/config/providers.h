@@ -18,24 +18,26 @@ namespace moldau::config {
 
 struct ProviderSources {
   Values environment;
-  // The error is a sentence that names the file.
+  // Reads a file. An error is a sentence that names the file.
   std::function<std::expected<std::string, std::string>(const std::string& path)> read_file;
 };
 
-// Whose file it is, and so which keys are read.
+// The kind of process that the settings file is for, which decides the keys that are read.
 enum class SettingsOf : std::uint8_t { kNode, kEdge, kClient };
 
-// Returns an error for each value with a reference that does not resolve, and leaves that value as
-// it is. In a setting without effect that is no error. A replacement is not searched again.
+// Replaces the references in `properties`. Returns an error for each value with a reference that
+// does not resolve, and leaves that value as it is. In a setting that has no effect, such a
+// reference is no error. Replaced text is not searched again.
 [[nodiscard]] std::vector<Problem> resolve_references(Properties& properties,
                                                       const ProviderSources& sources,
                                                       SettingsOf reader = SettingsOf::kNode);
 
-// Whether the text has a ${...}.
+// Reports whether the text contains a ${...}.
 [[nodiscard]] bool has_reference(std::string_view text);
 
-// A node resolves nothing that the cluster stores: who may change settings could otherwise make it
-// read any file or variable. So a secret with a reference is not stored, and not used.
+// A node resolves no reference in the settings that the cluster stores, because anyone who may
+// change settings could then make it read any file or variable. So a secret with a reference is
+// neither stored nor used. These two functions detect such a secret.
 [[nodiscard]] bool is_secret_with_reference(std::string_view broker_name, std::string_view text);
 [[nodiscard]] std::expected<void, std::string> check_stored_references(const Values& set);
 

@@ -25,11 +25,11 @@ inline constexpr std::array kRackKeys{kMinRacksKey, kMinRegionsKey, kLeaderRacks
   return is_rack_minimum_key(key) || key == "min.insync.replicas";
 }
 
-// Why a value in a node's file, or for one broker, has no effect.
+// The message that explains why a value in a node's file, or for one broker, has no effect.
 inline constexpr std::string_view kOnlyForAllBrokers =
     "it counts only where it is stored for a topic or for all brokers (moldau config set broker "
     "all)";
-// Why a minimum above 1 has no effect below that level.
+// The message that explains why a minimum above 1 has no effect below moldau.version 8.
 inline constexpr std::string_view kNeedsRackRulesLevel =
     "it counts only at moldau.version 8; once every node runs 0.15.0 or later, run moldau cluster "
     "features upgrade moldau.version=8";

@@ -1,5 +1,5 @@
-// What stands between a listener and its clients: a load balancer that sends PROXY headers, or
-// edges. Values; any loop.
+// The settings for what stands between a listener and its clients: a load balancer that sends PROXY
+// headers, or edges, the Moldau processes that relay clients to a cluster. Values; any loop.
 #pragma once
 
 #include <string>
@@ -9,8 +9,9 @@ namespace moldau::config {
 
 struct RelaySettings {
   bool proxy_required = false;
-  std::vector<std::string> proxy_trusted;  // addresses and networks, as written
-  std::vector<std::string> edges;          // the principals that may open an edge's link
+  // the addresses and networks that may send PROXY headers, as written
+  std::vector<std::string> proxy_trusted;
+  std::vector<std::string> edges;  // the principals that may connect as an edge
 
   friend bool operator==(const RelaySettings&, const RelaySettings&) = default;
 };

@@ -1,5 +1,6 @@
-// Residency: the regions in which a topic's bytes may be. This is the one check that placement,
-// links, entry nodes and edges share. A region that is not known is never allowed. Pure; any loop.
+// A topic's residency rule lists the regions in which its bytes may be. This is the one check that
+// replica placement, cluster links, entry nodes and edges share. A rule never allows a region that
+// is not known. Pure; any loop.
 #pragma once
 
 #include <cstddef>
@@ -17,17 +18,20 @@ inline constexpr std::string_view kResidencyKey = "moldau.residency";
 inline constexpr std::string_view kRegionBindingsKey = "moldau.residency.principals";
 // A broker setting: the rule that a topic gets when it is created without one.
 inline constexpr std::string_view kDefaultResidencyKey = "moldau.residency.default";
-// Followed by a link's name: the rule that the topic has at that link's source (frozen).
+// The prefix of a topic setting that holds the rule which the topic has in a link's source cluster.
+// The link's name follows. The prefix is frozen.
 inline constexpr std::string_view kSourceRulePrefix = "moldau.link.rule.";
 inline constexpr std::size_t kPlainNameBytesMax = 64;
 
-// Of regions, links and cluster ids: letters, digits, '.', '_' and '-'.
+// Reports whether `name` is valid as the name of a region or link, or as a cluster id. Such a name
+// has only letters, digits, '.', '_' and '-'.
 [[nodiscard]] bool is_plain_name(std::string_view name);
 
-// What stands before the slash of broker.rack, or all of it; empty without a rack.
+// Returns the part of broker.rack before the slash, or all of it if it has none. The result is
+// empty without a rack.
 [[nodiscard]] std::string_view region_of_rack(const std::optional<std::string>& rack
                                               [[clang::lifetimebound]]);
-// "region eu", or "an unknown region".
+// Returns "region eu", or "an unknown region", for messages.
 [[nodiscard]] std::string region_text(std::string_view region);
 
 class Residency {
@@ -38,13 +42,13 @@ class Residency {
 
   [[nodiscard]] bool restricts() const { return !regions_.empty(); }
   [[nodiscard]] bool allows(std::string_view region) const;
-  // Whether it allows every region that the other allows.
+  // Reports whether this rule allows every region that `other` allows.
   [[nodiscard]] bool covers(const Residency& other) const;
-  // What both allow; nothing when that is no region.
+  // Returns the rule that allows the regions which both rules allow; nothing if they share none.
   [[nodiscard]] std::optional<Residency> within(const Residency& other) const;
-  // "eu,uk"
+  // Returns the regions as text, such as "eu,uk".
   [[nodiscard]] std::string list() const;
-  // "moldau.residency=eu,uk of topic orders"
+  // Returns text for messages, such as "moldau.residency=eu,uk of topic orders".
   [[nodiscard]] std::string rule_of(std::string_view topic) const;
   [[nodiscard]] std::expected<void, std::string> check(std::string_view key = kResidencyKey) const;
 
@@ -54,16 +58,19 @@ class Residency {
   std::vector<std::string> regions_;
 };
 
-// `bindings` is like "User:london=uk;User:edge-1=us". Empty when the principal has none.
+// Returns the region to which `bindings`, such as "User:london=uk;User:edge-1=us", binds the
+// principal; empty if there is none.
 [[nodiscard]] std::string_view bound_region(std::string_view bindings [[clang::lifetimebound]],
                                             std::string_view principal);
 [[nodiscard]] std::expected<void, std::string> check_region_bindings(std::string_view bindings);
 
-// How a link names itself to its source: in the client id, which each request carries.
+// How a link identifies itself to its source cluster. It is encoded in the client id, which each
+// request carries.
 struct LinkCaller {
   std::string link;
-  std::string region;  // as it declares it
-  // It imports only what was written at the source, so the source need not send the rest.
+  std::string region;  // the region that the link declares for itself
+  // The link imports only records that were produced at the source, so the source need not send
+  // those that it has imported itself.
   bool skips_imports = false;
 
   [[nodiscard]] std::string client_id() const;

@@ -1,4 +1,5 @@
-// Whether a listener serves only what its node leads, or every request. Values; any loop.
+// The settings that decide whether a listener serves only the partitions that its node leads, or is
+// routed: it then serves every request. Values; any loop.
 #pragma once
 
 #include <cstdint>
@@ -7,7 +8,7 @@
 
 namespace moldau::config {
 
-// What clients of a routed listener are told about the cluster.
+// How the cluster appears to the clients of a routed listener.
 enum class RoutingView : std::uint8_t {
   kAuto,    // chosen by the client's software
   kReal,    // true node ids, all at one address

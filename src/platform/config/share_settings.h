@@ -15,37 +15,42 @@ namespace moldau::config {
 struct ShareOffsetReset {
   enum class Kind : std::uint8_t { kLatest, kEarliest, kByDuration };
   Kind kind = Kind::kLatest;
-  base::Milliseconds64 duration{0};  // before now
+  base::Milliseconds64 duration{0};  // for kByDuration, how far before the present to start
 
   friend bool operator==(const ShareOffsetReset&, const ShareOffsetReset&) = default;
 };
 
-// What holds for one group: its own value, brought within the broker's bounds, or the broker's.
+// The settings in force for one share group. Each is the group's own value, brought within the
+// broker's bounds, or else the broker's value.
 struct ShareGroupSettings {
   base::Milliseconds64 lock_duration{0};
   std::int32_t delivery_count_limit = 0;
-  std::int32_t record_locks_max = 0;  // of one partition
+  std::int32_t record_locks_max = 0;  // for each partition
   ShareOffsetReset offset_reset;
   bool read_committed = false;
   bool renews = true;
 
   std::string dead_letter_topic;  // empty for none
   bool dead_letter_copies_record = false;
-  Values dead_letter_authors;      // by key; the caller adds them from the same image
-  std::string dead_letter_prefix;  // this and the next are the broker's
+  // Who set each dead-letter setting, by key. The caller fills this in from the same metadata
+  // image.
+  Values dead_letter_authors;
+  std::string dead_letter_prefix;  // This field and the next come from the broker's settings.
   bool dead_letter_creates_topics = false;
 
   friend bool operator==(const ShareGroupSettings&, const ShareGroupSettings&) = default;
 };
 
-// `own` are the stored values of the group. One that does not parse counts as not set.
+// Returns the settings of a group whose stored values are `own`. A value that does not parse counts
+// as not set.
 [[nodiscard]] ShareGroupSettings resolve_share_group(const Layers& broker, const Values& own);
-// group.share.max.share.sessions
+// Returns the value of group.share.max.share.sessions.
 [[nodiscard]] std::int32_t resolve_share_sessions_max(const Layers& broker);
-// errors.deadletterqueue.group.enable among the stored values of a topic.
+// Reports whether a topic's stored values turn on errors.deadletterqueue.group.enable.
 [[nodiscard]] bool takes_dead_letters(const Values& topic);
 
-// For the group coordinator. A group may have its own value of the first three, within the bounds.
+// The group coordinator's settings for share groups. A group may override the first three fields,
+// within the bounds that the _min and _max fields set.
 struct ShareMemberSettings {
   base::Milliseconds32 session_timeout{0};
   base::Milliseconds32 heartbeat_interval{0};
@@ -68,7 +73,7 @@ struct ShareCoordinatorSettings {
   std::int32_t topic_min_isr = 0;
   std::int32_t topic_segment_bytes = 0;
   std::int32_t topic_codec = 0;
-  std::int32_t load_bytes = 0;  // read at a time
+  std::int32_t load_bytes = 0;  // how much of the topic is read at a time while it is loaded
   std::int32_t updates_per_snapshot = 0;
   base::Milliseconds64 write_timeout{0};
   base::Milliseconds64 prune_interval{0};

@@ -8,8 +8,9 @@
 
 namespace moldau::config {
 
-// A group may have its own values, within the bounds. The broker's own count as they are, also
-// outside the bounds, because nodes of 0.5.0 started with such files.
+// A group may override these values, within the bounds that the _min and _max fields set. The
+// broker's own values apply even outside the bounds, because nodes of 0.5.0 started with such
+// files.
 struct StreamsGroupSettings {
   base::Milliseconds64 session_timeout{0};
   base::Milliseconds64 session_timeout_min{0};
@@ -28,7 +29,7 @@ struct StreamsGroupSettings {
   std::int32_t standbys_max = 0;
   std::int64_t acceptable_recovery_lag = 0;
   std::string rack_tags;  // separated by commas
-  bool enabled = false;   // by group.coordinator.rebalance.protocols
+  bool enabled = false;   // group.coordinator.rebalance.protocols lists this protocol
 };
 
 }  // namespace moldau::config

@@ -1,6 +1,7 @@
-// The leader epochs of a linked topic's terms. Each promotion begins a range of epochs far above
-// the earlier ones, so a consumer's epoch tells in which term it has read. The names and the text
-// are frozen. Pure; any loop.
+// The leader epochs of a linked topic's terms. A term is the time in which one cluster accepts
+// writes for the topic. Each promotion begins a term with epochs far above the earlier ones
+// (epoch_jumps.h), so a consumer's leader epoch shows in which term it has read. The names and the
+// text are frozen. Pure; any loop.
 #pragma once
 
 #include <cstddef>
@@ -16,40 +17,46 @@
 
 namespace moldau::config {
 
-// "FIRST-EPOCH;OFFSETS" for each promotion, the oldest first, with "|" between. It is no part of
-// the lineage's text, which older releases could not read then.
+// Holds "FIRST-EPOCH;OFFSETS" for each promotion, the oldest first, separated by "|". It is no part
+// of moldau.link.lineage.terms, because older releases could then not read that setting.
 inline constexpr std::string_view kTermEpochsKey = "moldau.link.epochs";
-// The topic's highest leader epoch when it last gave up a tail.
+// Holds the highest leader epoch that the topic had when it last truncated divergent records.
 inline constexpr std::string_view kRewoundEpochKey = "moldau.link.epochs.rewound";
 
-// Beyond these the text forgets the offsets of its oldest terms, and then those terms.
+// The limits of moldau.link.epochs. Beyond the first it drops the offsets of its oldest terms, and
+// beyond the second those terms.
 inline constexpr std::size_t kTermEpochsBytesMax = 32'000;
 inline constexpr std::size_t kTermEpochsMax = 100;
 
-// The least first epoch of the term that follows; nothing when the epochs are used up.
+// Returns the lowest first epoch of a term that follows the epoch `highest`; nothing if the epochs
+// are used up.
 [[nodiscard]] std::optional<base::LeaderEpoch> first_epoch_after(base::LeaderEpoch highest);
-// That of a promotion in this cluster. It depends on the cluster, so that two rivals, which are
-// promoted without knowing of each other, can tell each other's epochs from their own.
+// Returns the first epoch of a term that begins with a promotion in this cluster; nothing if the
+// epochs are used up. It depends on the cluster id, so that two rivals (mirror topics that are
+// promoted without knowing of each other) can distinguish each other's epochs from their own.
 [[nodiscard]] std::optional<base::LeaderEpoch> promoted_epoch_after(base::LeaderEpoch highest,
                                                                     std::string_view cluster_id);
-// The rivals of the term that begins with `first` have epochs below this one.
+// Returns an epoch above those of all rivals of the term that begins with `first`.
 [[nodiscard]] base::LeaderEpoch epoch_above_rivals(base::LeaderEpoch first);
-// Whether more than elections lie between the two.
+// Reports whether `epoch` lies further above `own` than elections explain, so that a promotion must
+// lie between them.
 [[nodiscard]] bool is_of_later_term(base::LeaderEpoch epoch, base::LeaderEpoch own);
 
 struct TermStart {
   base::LeaderEpoch first_epoch{0};
-  base::Offset offset{-1};  // -1: not known
+  base::Offset offset{-1};  // the term's first offset in the partition; -1 if unknown
 
   friend bool operator==(const TermStart&, const TermStart&) = default;
 };
 
-// The oldest comes first. Empty for a text that cannot be read.
+// Returns where each term begins in the partition, the oldest first. The result is empty if
+// moldau.link.epochs cannot be parsed.
 [[nodiscard]] std::vector<TermStart> term_starts_of(const Values& topic,
                                                     base::PartitionIndex partition);
-// Of the last term; 0 for a topic that was never promoted.
+// Returns the first epoch of the last term; 0 for a topic that was never promoted.
 [[nodiscard]] base::LeaderEpoch term_epoch_of(const Values& topic);
-// The text with one more term. `starts` is empty when they are not known.
+// Returns `text`, a value of moldau.link.epochs, with one more term. `starts` has the term's first
+// offset in each partition, or is empty if those are not known.
 [[nodiscard]] std::string with_term(std::string_view text, base::LeaderEpoch first_epoch,
                                     const std::vector<base::Offset>& starts);
 

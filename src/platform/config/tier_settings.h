@@ -13,11 +13,13 @@
 
 namespace moldau::config {
 
-// Of the whole cluster: the id in the marker of its store. The first broker sets it.
+// This cluster-wide setting holds the id in the marker object that identifies the cluster's object
+// store. The first broker sets it.
 inline constexpr std::string_view kTierIdKey = "moldau.tier.id";
 
 struct TierSettings {
-  // remote.log.storage.system.enable, unless it is meant for a plug-in of Apache Kafka.
+  // The value of remote.log.storage.system.enable, but false if that is meant for a plug-in of
+  // Apache Kafka.
   bool enabled = false;
   std::string region;
   base::Milliseconds64 sync_time{300'000};
@@ -32,21 +34,26 @@ struct TierSettings {
 };
 [[nodiscard]] TierSettings resolve_tier(const Layers& layers);
 
-// On a broker whose tier is on or off.
+// Reports whether the topic uses tiered storage. `tier_enabled` is the broker's
+// TierSettings::enabled.
 [[nodiscard]] bool is_tiered(std::string_view name, const TopicConfig& topic, bool tier_enabled);
 
-// With -2 resolved, and no more than the whole log may have; -1 for no limit.
+// These return local.retention.bytes and local.retention.ms, with -2 resolved, and capped at the
+// retention of the whole log. -1 means no limit.
 [[nodiscard]] std::int64_t local_bytes_of(const TopicConfig& topic);
 [[nodiscard]] base::Milliseconds64 local_time_of(const TopicConfig& topic);
-// With -1 resolved.
+// These return remote.copy.lag.bytes and remote.copy.lag.ms. For -1 they return the local
+// retention, or INT64_MAX if that has no limit.
 [[nodiscard]] std::int64_t copy_lag_bytes_of(const TopicConfig& topic);
 [[nodiscard]] base::Milliseconds64 copy_lag_time_of(const TopicConfig& topic);
 
-// Refuses a change that would give up records in the store, or needs a tier that is off.
+// Refuses a change of a topic's settings that would give up records in the object store, or that
+// needs tiered storage while it is off.
 [[nodiscard]] std::expected<void, std::string> check_tier_change(const Layers& broker,
                                                                  const Values& overrides,
                                                                  const Values& before);
-// The part of check_topic() that is about tiers: that, and limits that contradict each other.
+// The part of check_topic() that concerns tiered storage: check_tier_change(), and a check for
+// limits that contradict each other.
 [[nodiscard]] std::expected<void, std::string> check_tiering(const Layers& broker,
                                                              const Values& overrides,
                                                              const Values& before);

@@ -10,12 +10,14 @@
 
 namespace moldau::config {
 
-// The HTTP listener, as far as its ssl.* keys go: listener.name.http.ssl.keystore.location.
+// Returns a Listener that stands for the HTTP listener when ssl.* keys are looked up, such as
+// listener.name.http.ssl.keystore.location.
 [[nodiscard]] inline Listener http_tls_listener() {
   return {.name = "HTTP", .protocol = SecurityProtocol::kSaslSsl, .host = {}, .port = 0};
 }
 
-// The same for the tls:// listeners of syslog, which follow ssl.client.auth as SSL listeners do.
+// Like http_tls_listener(), for the tls:// listeners of syslog. These follow ssl.client.auth as SSL
+// listeners do.
 [[nodiscard]] inline Listener syslog_tls_listener() {
   return {.name = "SYSLOG", .protocol = SecurityProtocol::kSsl, .host = {}, .port = 0};
 }
@@ -25,17 +27,17 @@ namespace moldau::config {
 }
 
 struct NamedValue {
-  std::string name;  // as it is written, with the listener's prefix if it has one
+  std::string name;  // the key as it is written, with the listener's prefix if it has one
   std::string value;
 };
 
-// The listener's own value, else that for all listeners, else the default. As in Kafka, a SASL_SSL
-// listener asks for client certificates only under its own prefix.
+// Returns the listener's own value of `key`, else the value for all listeners, else the default. As
+// in Kafka, a SASL_SSL listener asks for client certificates only if the key has its own prefix.
 [[nodiscard]] std::optional<NamedValue> listener_value(const Layers& layers,
                                                        const Listener& listener,
                                                        std::string_view key);
 
-// Keys that each listener with TLS or SASL may have for itself.
+// Reports whether each listener with TLS or SASL may have its own value of the key.
 [[nodiscard]] bool is_security_key(std::string_view broker_key);
 
 }  // namespace moldau::config

@@ -7,7 +7,7 @@
 namespace moldau::config {
 
 struct TokenSettings {
-  base::Secret secret;  // empty: tokens are off
+  base::Secret secret;  // empty if delegation tokens are off
   base::Milliseconds64 lifetime_max{0};
   base::Milliseconds64 renewal{0};
   base::Milliseconds64 sweep_interval{0};

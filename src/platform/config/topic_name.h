@@ -8,7 +8,7 @@ namespace moldau::config {
 
 inline constexpr std::size_t kTopicNameBytesMax = 249;
 
-// Whether some topic's name can begin so.
+// Reports whether a valid topic name can begin with `text`.
 [[nodiscard]] constexpr bool is_topic_prefix(std::string_view text) {
   for (const char c : text) {
     const bool letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');

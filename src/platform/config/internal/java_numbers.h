@@ -9,9 +9,10 @@
 
 namespace moldau::config::internal {
 
-// An optional sign and decimal digits of any script.
+// Parses an optional sign and decimal digits of any script. Returns nothing for other text.
 [[nodiscard]] std::optional<std::int64_t> parse_java_long(std::string_view text);
-// Decimal or hexadecimal, with an optional suffix d or f; NaN; Infinity.
+// Parses a decimal or hexadecimal number with an optional suffix d or f, or NaN, or Infinity.
+// Returns nothing for other text.
 [[nodiscard]] std::optional<double> parse_java_double(std::string_view text);
 
 }  // namespace moldau::config::internal

@@ -1,5 +1,6 @@
-// VariableReader is what the parts of apply_environment() share: the values of the images'
-// variables under their first names, and the settings as far as they are known.
+// VariableReader is the state that the parts of apply_environment() share: the values of the
+// container images' variables, with aliases resolved to their main names, and the settings as far
+// as they are known.
 #pragma once
 
 #include <optional>
@@ -25,7 +26,7 @@ struct UsedListener {
 
 class VariableReader {
  public:
-  // The arguments outlive it.
+  // The arguments must outlive the reader.
   VariableReader(const ProviderSources& sources, Properties& properties,
                  AppliedEnvironment& applied);
 
@@ -33,22 +34,24 @@ class VariableReader {
   [[nodiscard]] Properties& properties() const { return *properties_; }
   [[nodiscard]] AppliedEnvironment& applied() const { return *applied_; }
 
-  // Of a variable of the table; empty when it is not set.
+  // Returns the value of a variable that image_variables() lists; empty if it is not set.
   [[nodiscard]] std::string value(std::string_view variable) const;
-  // The name under which the user has set it.
+  // Returns the name under which the user has set the variable, which may be an alias.
   [[nodiscard]] std::string spelling(std::string_view variable) const;
-  // Of a key, without blanks around it; empty when it is not set.
+  // Returns the value of a setting, without blanks around it; empty if it is not set.
   [[nodiscard]] std::string setting(std::string_view key) const;
   [[nodiscard]] bool is_from_variable(std::string_view key) const;
   [[nodiscard]] bool has_role(std::string_view role) const;
-  // Those that the node binds, and that of the controllers, which it dials.
+  // Returns the listeners that the node binds, and the controller listener to which it connects.
   [[nodiscard]] std::vector<UsedListener> listeners() const;
 
-  // Replaces the file's value, but not that of another variable.
+  // Sets `key` on behalf of `variable`. That replaces a value from the settings file, but not one
+  // from another variable.
   void set(std::string_view key, std::string_view value, std::string_view variable);
-  // The text of a file that the variable leads to; an error if there is none.
+  // Returns the text of the file at `path`, which `variable` names. If the file cannot be read,
+  // records an error and returns nothing.
   std::optional<std::string> read(const std::string& path, std::string_view variable);
-  // `clause` follows the variable's name.
+  // These record an error or a warning. Its message is the variable's name followed by `clause`.
   void fail(std::string_view variable, const std::string& clause);
   void warn(std::string_view variable, const std::string& clause);
 
@@ -61,20 +64,20 @@ class VariableReader {
 };
 
 [[nodiscard]] std::string in_lower_case(std::string_view text);
-// Of NAME://host:port or NAME:PROTOCOL, in lower case.
+// Returns the NAME of NAME://host:port or NAME:PROTOCOL, in lower case.
 [[nodiscard]] std::string listener_name_of(std::string_view entry);
-// As a shell reads a file into a variable.
+// Removes trailing newlines, as a shell does when it reads a file into a variable.
 [[nodiscard]] std::string without_last_newlines(std::string text);
-// Bitnami's folders of mounted settings, the strongest first.
+// Returns the folders in which Bitnami's image looks for mounted settings, in order of precedence.
 [[nodiscard]] std::vector<std::string> bitnami_folders(const VariableReader& reader);
 
-// KAFKA_TLS_<LISTENER>_CLIENT_AUTH.
+// Reports whether the variable has the form KAFKA_TLS_<LISTENER>_CLIENT_AUTH.
 [[nodiscard]] bool is_client_auth_of_listener(std::string_view variable);
-// Whether the settings name one controller, on loopback.
+// Reports whether the settings name a single controller, on a loopback address.
 [[nodiscard]] bool is_for_lone_node(const VariableReader& reader);
 
-// In this order: the cluster's part settles the listeners. `was_alone` is is_for_lone_node() before
-// any variable was applied.
+// Call these three in this order, because the first determines the listeners. `was_alone` is the
+// result of is_for_lone_node() before any variable was applied.
 void apply_cluster_variables(VariableReader& reader, bool was_alone);
 void apply_tls_variables(VariableReader& reader);
 void apply_login_variables(VariableReader& reader);
