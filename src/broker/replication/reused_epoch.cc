@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "config/epoch_jumps.h"
 #include "record/divergence.h"
 #include "replication/hole_filler.h"
 #include "replication/partition.h"
@@ -15,13 +16,10 @@
 namespace moldau::broker {
 namespace {
 
-// Half of what the controller skips, since the other history has had elections too.
-constexpr std::int32_t kEpochLeapMin = 50'000;
-
 constexpr std::uint32_t kComparedBytes = 1 << 20;
 
 bool is_epoch_leap(base::LeaderEpoch from, base::LeaderEpoch to) {
-  return from.value() <= to.value() - kEpochLeapMin;
+  return from.value() <= to.value() - config::kEpochLeapMin;
 }
 
 std::vector<record::BatchView> batches_of_read(const base::SharedBytes& bytes) {

@@ -72,7 +72,10 @@ TEST(FeatureLevels, OnlyAControllerThatBarsKafkaExcusesItsEpoch) {
     EXPECT_TRUE(quorum.commit(1, {level_record("moldau.version", level)}));
     quorum.crash(sim::CrashKind::kProcess);
     EXPECT_TRUE(quorum.start(1)) << quorum.error;
-    return dynamic_cast<LoopRaftDriver&>(quorum.driver(1)).excused_epoch();
+    const auto excused = dynamic_cast<LoopRaftDriver&>(quorum.driver(1)).excused_epoch();
+    const auto evidence = quorum.run(quorum.driver(1).journal_evidence(base::BrokerId(1)));
+    EXPECT_EQ(evidence.value().excused_epoch, excused.value_or(base::LeaderEpoch(0)));
+    return excused;
   };
   EXPECT_GT(excused_after(1), base::LeaderEpoch(0));
   EXPECT_EQ(excused_after(0), std::nullopt);

@@ -61,12 +61,7 @@ struct Alarm : rt::Timer {
 rt::Task<std::expected<std::unique_ptr<RaftDriver>, std::string>> RaftDriver::open(
     rt::Loop& loop, storage::Storage& storage, RaftDriverOptions options) {
   auto log = CO_TRY(co_await MetadataLog::open(loop, storage, log_options_of(options)));
-  auto driver = std::make_unique<LoopRaftDriver>(loop, std::move(options), std::move(log));
-  if (const auto epoch = driver->excused_epoch()) {
-    const auto raised = co_await storage.raise_quorum_epoch(*epoch);
-    if (!raised) co_return std::unexpected(raised.error().message);
-  }
-  co_return std::move(driver);
+  co_return std::make_unique<LoopRaftDriver>(loop, std::move(options), std::move(log));
 }
 
 LoopRaftDriver::LoopRaftDriver(rt::Loop& loop, RaftDriverOptions options,
@@ -120,6 +115,7 @@ rt::Task<std::expected<storage::JournalEvidence, std::string>> LoopRaftDriver::j
     base::BrokerId node) {
   storage::JournalEvidence evidence;
   evidence.quorum_epoch = recovered_epoch_;
+  evidence.excused_epoch = excused_epoch().value_or(base::LeaderEpoch(0));
   if (const auto found = recovered_.registrations.find(node);
       found != recovered_.registrations.end()) {
     evidence.latest_registration = found->second.latest;

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "config/epoch_jumps.h"
 #include "controller/internal/own_state.h"
 #include "metadata/era_of.h"
 #include "metadata/kafka_tier.h"
@@ -13,9 +14,6 @@
 
 namespace moldau::controller {
 namespace {
-
-// More elections than a partition has between a backup and its restore.
-constexpr std::int32_t kLeaderEpochsSkipped = 100'000;
 
 metadata::Record era_record(const View& view, std::string_view key,
                             std::optional<std::string> text) {
@@ -58,7 +56,7 @@ void skip_leader_epochs(const View& view, base::BrokerId broker,
     const base::LeaderEpoch epoch = view.image().partition(id)->leader_epoch;
     // The upper half is left for elections.
     if (epoch.value() > std::numeric_limits<std::int32_t>::max() / 2) continue;
-    records.push_back(jump_to_epoch(view, id, epoch + kLeaderEpochsSkipped));
+    records.push_back(jump_to_epoch(view, id, epoch + config::kLeaderEpochsSkipped));
   }
 }
 
