@@ -19,7 +19,7 @@ add_test_binary(sim_planted_test TIER sim OPTIMISED
           ${coord}/classic_group.cc ${coord}/offsets.cc ${coord}/reconcile.cc ${coord}/sync.cc
           ${src}/broker/coordinator/coordinator_runtime.cc ${src}/kraft/quorum/loop_raft_driver.cc
           ${src}/kraft/controller/internal/partition_change.cc ${src}/kraft/raft/snapshot.cc
-          ${src}/broker/replica/replica.cc ${src}/broker/replication/partition_repair.cc
+          ${src}/broker/replica/replica.cc ${src}/broker/replication/replica_repair.cc
           ${src}/broker/replication/replica_fetcher_partitions.cc ${src}/log/storage/log.cc
           ${src}/broker/txn/internal/transitions.cc ${src}/broker/txn/transaction_coordinator.cc
           ${src}/broker/coordinator/marker_sender.cc ${src}/broker/replication/partition_data.cc

@@ -229,7 +229,7 @@ void ReplicaWatch::look_at_leader(const broker::Partition& leader, const Copies&
     if (copy->second->replica()->partition_epoch() != core.partition_epoch()) continue;
     const storage::Log& own = *copy->second->log();
     if (in_store && own.local_log_start_offset() == own.end_offset()) continue;
-    if (copy->second->withdrawn() &&
+    if (copy->second->recovery().repair.withdrawn() &&
         has_left_isr_since(*servers_->process(copy->first).broker().image(), leader, member)) {
       continue;
     }

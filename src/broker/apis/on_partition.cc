@@ -27,7 +27,8 @@ rt::Task<std::expected<Partition*, wire::ErrorCode>> prepared_partition(
   const Partition::Use use(*partition);
   co_await partition->wait_open();
   const auto check = [&] {
-    return partition->check_read(current_leader_epoch, leader_only || !partition->in_isr());
+    return partition->check_read(current_leader_epoch,
+                                 leader_only || !partition->as_follower().in_isr());
   };
   wire::ErrorCode error = check();
   if (error != wire::ErrorCode::kNone) co_return std::unexpected(error);

@@ -25,4 +25,10 @@ RepairStep next_repair_step(const RepairFacts& facts) {
   return facts.may_be_joining ? RepairStep::kFenceJoin : RepairStep::kCopyFromLeader;
 }
 
+// A follower may start late because it has lost files unnoticed. So a second one has to agree, if
+// the partition has one; otherwise the caller sets the records aside.
+bool may_repeat(const MissedDeletion& deletion) {
+  return deletion.agreeing >= std::min<std::size_t>(2, deletion.followers) && !deletion.still_held;
+}
+
 }  // namespace moldau::replica

@@ -3,6 +3,7 @@
 // is no input: no wait makes it safe to give up committed records. Pure; any loop.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <vector>
 
@@ -40,5 +41,15 @@ enum class RepairStep : std::uint8_t {
 // The other replicas that the controller may elect cleanly, and that may have more than this one.
 [[nodiscard]] std::vector<base::BrokerId> other_candidates(const RepairFacts& facts);
 [[nodiscard]] RepairStep next_repair_step(const RepairFacts& facts);
+
+// What a leader knows when a follower reports deleted records that the leader still has.
+struct MissedDeletion {
+  std::size_t followers = 0;
+  std::size_t agreeing = 0;  // the followers whose logs start later than the leader's
+  bool still_held = false;   // an in-sync follower still has the last of those records
+};
+
+// Reports whether the leader deletes the records too.
+[[nodiscard]] bool may_repeat(const MissedDeletion& deletion);
 
 }  // namespace moldau::replica

@@ -80,5 +80,22 @@ TEST(Repair, AReplicaDoesNotWaitForOneThatHasNothingMore) {
   }
 }
 
+TEST(Repair, ALeaderRepeatsADeletionThatEnoughFollowersShow) {
+  struct Row {
+    MissedDeletion deletion;
+    bool repeats;
+  };
+  const std::vector<Row> rows = {
+      {{.followers = 1, .agreeing = 0}, false},
+      {{.followers = 1, .agreeing = 1}, true},
+      {{.followers = 2, .agreeing = 1}, false},
+      {{.followers = 2, .agreeing = 2}, true},
+      {{.followers = 4, .agreeing = 2}, true},
+      {{.followers = 4, .agreeing = 2, .still_held = true}, false},
+  };
+  for (const Row& row : rows)
+    EXPECT_EQ(may_repeat(row.deletion), row.repeats) << &row - rows.data();
+}
+
 }  // namespace
 }  // namespace moldau::replica

@@ -79,7 +79,8 @@ rt::Task<> AlterPartitionSender::send_batch(Changes changes) {
                                              ask_alter_partition(&node, std::move(request)));
   const auto notify = [this](const base::TopicIdPartition& id,
                              const replica::AlterPartitionAnswer& outcome) {
-    if (Partition* partition = replicas_->partitions().find_awake(id)) partition->altered(outcome);
+    if (Partition* partition = replicas_->partitions().find_awake(id))
+      partition->as_leader().altered(outcome);
   };
   if (response && response->error_code == wire::ErrorCode::kNone) {
     for (const auto& topic : response->topics) {

@@ -26,7 +26,7 @@ storage::CompactionMarks marks_of(const Partition* partition) {
 void add_missing_start(const Partition* partition, wire::UnknownTags& tags) {
   if (partition == nullptr || partition->log() == nullptr || partition->remote_log() != nullptr)
     return;
-  const replica::MissingStart missing = partition->missing_start();
+  const replica::MissingStart missing = partition->recovery().keeper.missing_start();
   if (!missing.empty()) tags.push_back(replica::missing_start_tag(missing));
 }
 
@@ -226,23 +226,23 @@ std::optional<ReadTerms> FollowerSlice::look_at(Entry& entry) {
   ++*looks_;
   Partition* partition = replicas_->partitions().find_awake(entry.id);
   ReadOutcome outcome{.error = wire::ErrorCode::kNotLeaderOrFollower};
-  if (partition != nullptr) outcome = partition->check_follower_fetch(entry.position);
+  if (partition != nullptr) outcome = partition->as_leader().check_fetch(entry.position);
   if (const auto claim = claims_.find(entry.id); partition != nullptr && claim != claims_.end()) {
-    partition->weigh_claim(entry.position, claim->second, outcome);
+    partition->recovery().claims.weigh_claim(entry.position, claim->second, outcome);
   }
   if (outcome.error == wire::ErrorCode::kNone && !outcome.decision.diverging) {
-    partition->watch_for(entry.position.replica, entry);
+    partition->as_leader().watch_for(entry.position.replica, entry);
     // Only a request shows where the follower is. Once for each, or a wait would count as one.
     if (std::exchange(entry.counted_in, fetch_number_) != fetch_number_) {
       count_progress(entry, *partition);
-      outcome = partition->check_follower_fetch(entry.position);
+      outcome = partition->as_leader().check_fetch(entry.position);
     }
-    const bool in_sync = partition->is_in_sync(entry.position.replica);
+    const bool in_sync = partition->as_leader().is_in_sync(entry.position.replica);
     if (!in_sync && !std::exchange(entry.waits_to_join, true)) joining_.add(entry.id);
     if (!in_sync && entry.lacks_space) outcome.decision.upto = entry.position.fetch_offset;
     if (outcome.decision.upto > entry.position.fetch_offset) {
       const base::Instant free_at = replicas_->node().throttles().leader.free_at();
-      if (in_sync || !partition->throttled_as_leader() || free_at <= replicas_->loop().now()) {
+      if (in_sync || !partition->as_leader().is_throttled() || free_at <= replicas_->loop().now()) {
         return ReadTerms{.position = entry.position, .bytes_max = entry.bytes_max};
       }
       deadline_ = std::min(deadline_, free_at);
@@ -265,13 +265,13 @@ void FollowerSlice::count_progress(Entry& entry, Partition& partition) {
   partition.log()->follower_fetches(follower, entry.position.fetch_offset);
   const base::PartitionEpoch epoch = partition.replica()->partition_epoch();
   const bool may_predate_epoch = std::exchange(entry.seen_epoch, epoch) != epoch;
-  if (may_predate_epoch && session_continues_ && !partition.is_in_sync(follower) &&
+  if (may_predate_epoch && session_continues_ && !partition.as_leader().is_in_sync(follower) &&
       is_replica_offline(*replicas_->image(), entry.id, follower)) {
     ended_ = true;
     return;
   }
-  partition.note_incomplete(follower, entry.incomplete);
-  partition.follower_fetched(entry.position, entry.log_start, entry.lacks_space);
+  partition.recovery().keeper.note_incomplete(follower, entry.incomplete);
+  partition.as_leader().follower_fetched(entry.position, entry.log_start, entry.lacks_space);
 }
 
 void FollowerSlice::take(Entry& entry, ReadOutcome outcome) {
@@ -290,7 +290,8 @@ void FollowerSlice::take(Entry& entry, ReadOutcome outcome) {
     return;
   }
   if (partition != nullptr && partition->log() != nullptr) {
-    outcome.decision.log_start = std::min(decision.log_start, partition->missing_start().from);
+    outcome.decision.log_start =
+        std::min(decision.log_start, partition->recovery().keeper.missing_start().from);
   }
   const std::size_t bytes = outcome.records.size();
   const bool high_watermark_moved =
@@ -310,12 +311,12 @@ void FollowerSlice::take(Entry& entry, ReadOutcome outcome) {
   // DeleteRecords waits for the follower's start, and consumers may for its high watermark.
   if (start_moved && entry.log_start < decision.log_start) ended_ = true;
   if (high_watermark_moved && replicas_->serves_from_followers()) ended_ = true;
-  const bool incomplete = partition != nullptr && partition->is_incomplete();
+  const bool incomplete = partition != nullptr && partition->recovery().keeper.is_incomplete();
   const bool holes_changed = std::exchange(entry.sent_incomplete, incomplete) != incomplete;
   const bool moved = high_watermark_moved || start_moved || marks_moved || holes_changed;
   if (bytes == 0 && !decision.diverging && !moved) return;
-  if (bytes > 0 && partition->throttled_as_leader() &&
-      !partition->is_in_sync(entry.position.replica)) {
+  if (bytes > 0 && partition->as_leader().is_throttled() &&
+      !partition->as_leader().is_in_sync(entry.position.replica)) {
     replicas_->node().throttles().leader.charge(bytes, replicas_->loop().now());
   }
   has_records_ = has_records_ || bytes > 0;

@@ -176,7 +176,7 @@ rt::Task<HoleResponse> read_for_hole(ReplicaManager* replicas, HoleRequest reque
     response.batches = read->batches.flatten();
   }
   // The read may have found damage, and compaction may have gone on.
-  response.whole = !log.is_damaged() && partition->missing_start().empty();
+  response.whole = !log.is_damaged() && partition->recovery().keeper.missing_start().empty();
   response.leads = partition->is_leader() && !log.lost_from();
   response.compacted_upto = log.compaction_marks().compacted_upto;
   response.purged_upto = log.compaction_marks().purged_upto;

@@ -113,7 +113,7 @@ Partition::Partition(ReplicaManager& replicas, base::TopicIdPartition id, base::
 
 Partition::~Partition() {
   while (watches_ != nullptr) watches_->leave();
-  while (!followers_.empty()) followers_.back()->leave();
+  leader_.drop_watches();
   detach();
 }
 
@@ -128,6 +128,16 @@ base::Instant Partition::now() const { return replicas_->loop().now(); }
 
 rt::Task<> Partition::idle() {
   while (users_ > 0) co_await unused_.wait();
+}
+
+rt::Task<> Partition::pause_for(base::Duration time) {
+  const base::Instant until = now() + time;
+  while (!state_.stopped() && now() < until) {
+    rt::TimedEvent pause(replicas_->loop(), until);
+    FetchWatch stopping(pause);
+    watch(stopping);
+    co_await pause.wait();
+  }
 }
 
 void Partition::opened(storage::Log& log) {
@@ -175,16 +185,15 @@ rt::Task<> Partition::wait_open() {
 
 void Partition::set_registration(const metadata::Partition& registration) {
   replicated_ = registration.replicas.size() > 1;
-  being_added_ = registration.adding_replicas.contains(replicas_->node_id());
-  follows_in_sync_ = registration.isr.contains(replicas_->node_id());
+  follower_.note_registration(registration);
   const ImagePtr image = replicas_->image();
   const metadata::Minimum minimum =
       metadata::minimum_of(*image, topic_.view(), config_->min_insync_replicas);
-  isr_has_spare_ = metadata::can_commit_without(registration.isr.span(), replicas_->node_id(),
-                                                metadata::racks_in(*image), minimum);
-  const bool on_request = is_elected_on_request(registration);
+  recovery_.repair.set_isr_has_spare(metadata::can_commit_without(
+      registration.isr.span(), replicas_->node_id(), metadata::racks_in(*image), minimum));
+  const bool on_request = recovery_.claims.is_elected_on_request(registration);
   if (!state_.live() || state_.withdrawn()) return;
-  if (withdraws_for_loss(registration)) return;
+  if (recovery_.repair.withdraws_for_loss(registration)) return;
   if (state_.truncating()) {
     deferred_ = std::make_unique<metadata::Partition>(registration);
     end_outdated_check(registration);
@@ -196,7 +205,7 @@ void Partition::set_registration(const metadata::Partition& registration) {
       epoch_has_ended(*image, id_, registration.leader_epoch)) {
     return;
   }
-  tell_core_of_unshared();
+  recovery_.claims.sync_unshared();
   const bool led = is_leader();
   auto told = registration_for_core(*image, id_, registration, minimum, replicas_->node_id());
   told.elected_on_request = on_request;
@@ -206,12 +215,12 @@ void Partition::set_registration(const metadata::Partition& registration) {
     ++replicas_->traffic().unclean_elections;
   }
   // An unreachable leader is better than none.
-  if (is_leader() || replica_->leader() == base::kNoBroker) handed_over_ = false;
-  if (replicated_) brokers_changed(*replicas_->image());
-  if (replicated_) note_holders();
-  seek_wanted();
+  if (is_leader() || replica_->leader() == base::kNoBroker) leader_.end_handover();
+  if (replicated_) leader_.brokers_changed(*replicas_->image());
+  if (replicated_) recovery_.keeper.note_holders();
+  recovery_.repair.seek_wanted();
   // A consumer that waits here has to go back to the leader.
-  if (!is_leader() && !follows_in_sync_) wake_watches();
+  if (!is_leader() && !follower_.in_isr()) wake_watches();
 }
 
 void Partition::set_config(std::shared_ptr<const config::TopicConfig> config) {
@@ -256,10 +265,10 @@ void Partition::apply(const replica::Output& output) {
     wake_watches();
   }
   if (output.role_changed || output.isr_changed || output.high_watermark_moved) {
-    notify_followers(output.role_changed || replicas_->serves_from_followers());
+    leader_.notify_followers(output.role_changed || replicas_->serves_from_followers());
   }
   if (!is_leader()) isr_size_ = 0;
-  if (!is_leader()) deleted_on_follower_ = base::Offset(0);
+  if (!is_leader()) recovery_.claims.forget_missed_deletion();
   if (output.role_changed) notify(&PartitionObserver::role_changed);
   if (output.role_changed) transactions_.role_changed();
   if (output.isr_changed && is_leader()) {
@@ -268,12 +277,12 @@ void Partition::apply(const replica::Output& output) {
     if (isr_size_ < before) ++replicas_->traffic().isr_shrinks;
     if (isr_size_ > before && before > 0) ++replicas_->traffic().isr_expands;
   }
-  if (output.role_changed) change_fetcher();
+  if (output.role_changed) follower_.change_fetcher();
   if (output.alter_partition) {
-    note_holders(&*output.alter_partition);
+    recovery_.keeper.note_holders(&*output.alter_partition);
     replicas_->alter_partition(id_, *output.alter_partition);
   }
-  resolve_doubt_if_due();
+  recovery_.claims.resolve_if_due();
   if (output.high_watermark_moved || output.role_changed) {
     notify(&PartitionObserver::partition_changed);
   }
@@ -293,10 +302,6 @@ void Partition::rearm() {
     replicas_->loop().disarm(timer);
   }
   replicas_->loop().arm(timer, at);
-}
-
-void Partition::altered(const replica::AlterPartitionAnswer& answer) {
-  if (replica_) apply(replica_->step(answer, now()));
 }
 
 base::Offset Partition::readable_end(bool committed) const {
@@ -331,11 +336,12 @@ void Partition::durable_end_moved(storage::Log&, base::Offset durable_end) {
 void Partition::log_start_moved(storage::Log&, base::Offset log_start) {
   if (!replica_ || state_.held()) return;
   apply(replica_->step(replica::LogStartAdvanced{log_start}, now()));
-  notify_followers(true);
+  leader_.notify_followers(true);
 }
 
 void Partition::log_failed(storage::Log& log, const storage::Error& error) {
-  if (!error.offline && may_withdraw()) return withdraw(error.message);
+  if (!error.offline && recovery_.repair.may_withdraw())
+    return recovery_.repair.withdraw(error.message);
   if (!error.offline && log.prepared() && replica_ && replica_->is_sole() && !replicated_) {
     ++tails_lost_;
     apply(replica_->step(replica::AppendsLost{}, now()));
@@ -355,6 +361,8 @@ void Partition::log_failed(storage::Log& log, const storage::Error& error) {
   stop(wire::ErrorCode::kKafkaStorageError);
 }
 
+void Partition::records_lost(storage::Log& log) { recovery_.repair.check_for_loss(log); }
+
 void Partition::directory_changed(storage::Log& log) {
   replicas_->tell_directory(id_, log.directory_id());
   notify(&PartitionObserver::log_changed);
@@ -362,17 +370,13 @@ void Partition::directory_changed(storage::Log& log) {
 
 void Partition::log_cleaned(storage::Log& /*log*/) {
   notify(&PartitionObserver::log_changed);
-  notify_followers(false);
+  leader_.notify_followers(false);
 }
 
 wire::ErrorCode Partition::unavailable() const {
   if (state_.failed()) return wire::ErrorCode::kKafkaStorageError;
   const bool serves = replica_ && !state_.opening() && !state_.held();
   return serves ? wire::ErrorCode::kNone : wire::ErrorCode::kNotLeaderOrFollower;
-}
-
-bool Partition::serves_as_follower() const {
-  return follows_in_sync_ && replicas_->serves_from_followers();
 }
 
 wire::ErrorCode Partition::check_read(base::LeaderEpoch current_leader_epoch,
@@ -639,7 +643,7 @@ void Partition::append(Validation validation, SequenceVerdict verdict, const Pro
   const base::ProducerId producer = validation->batch.header.producer_id;
   if (replica_->appends_unshared()) {
     log_->begin_unshared(replica_->leader_epoch());
-    tell_core_of_unshared();
+    recovery_.claims.sync_unshared();
   }
   // As for a coordinator, the log does not look at the sequence then.
   const auto origin = verdict == SequenceVerdict::kBeginsAnew ? logstate::AppendOrigin::kCoordinator
@@ -653,7 +657,7 @@ void Partition::append(Validation validation, SequenceVerdict verdict, const Pro
     if (outcome.error != wire::ErrorCode::kKafkaStorageError) {
       outcome.log_start_offset = log_->log_start_offset();
     }
-    append_failed(info.error());
+    recovery_.repair.append_failed(info.error());
     return;
   }
   if (verified) transactions_.note_opened(producer);
@@ -672,7 +676,7 @@ void Partition::park(const storage::AppendInfo& info, const ProduceTerms& terms,
                      ParkedProduce& parked) {
   if (!info.duplicate) {
     apply(replica_->step(replica::Appended{log_->end_offset()}, now()));
-    notify_followers(true);
+    leader_.notify_followers(true);
   }
   if (terms.acks == 0) return;
   ++parked.wait->parked;
@@ -688,7 +692,7 @@ std::expected<base::Offset, wire::ErrorCode> Partition::append_own(record::Store
   const auto info = append_for_coordinator(std::move(batch), terms);
   if (!info) return std::unexpected(info.error());
   apply(replica_->step(replica::Appended{log_->end_offset()}, now()));
-  notify_followers(true);
+  leader_.notify_followers(true);
   return info->last_offset + 1;
 }
 

@@ -1,8 +1,9 @@
-// Partition is a replica that this broker holds: the pure replica core and the log, pumped together
-// on the loop that owns it. It turns requests into steps and appends, and what the core decides
-// into answers, log calls and AlterPartition requests; it takes no decision of its own. Appends of
-// one partition happen in the order of their calls, also when one has to wait. Lives until the host
-// removes it, which first stops it: whatever waits is answered.
+// Partition is a replica that this broker holds: the pure replica core and the log, driven together
+// on the loop that owns it. It validates and appends batches, serves reads, and carries out what
+// the core decides: responses, log calls and AlterPartition requests. Its members as_leader(),
+// as_follower(), recovery() and transactions() do the other jobs, and own the state for them.
+// Appends of one partition happen in the order of their calls, also when one has to wait. Lives
+// until the host removes it, which first stops it: whatever waits gets a response.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +14,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
@@ -22,14 +24,15 @@
 #include "metadata/image.h"
 #include "record/compression.h"
 #include "record/validate.h"
-#include "replica/log_claim.h"
-#include "replica/missing_start.h"
 #include "replica/partition_state.h"
-#include "replica/reachability.h"
 #include "replica/replica.h"
 #include "replication/partition_feature.h"
+#include "replication/partition_follower.h"
+#include "replication/partition_leader.h"
+#include "replication/partition_part.h"
 #include "replication/partition_transactions.h"
 #include "replication/remote_log.h"
+#include "replication/replica_recovery.h"
 #include "rt/sync.h"
 #include "rt/timed_event.h"
 #include "server/allowance.h"
@@ -43,7 +46,6 @@ namespace moldau::broker {
 class BatchCheck;
 class Partition;
 class RecordRules;
-class ReplicaFetcher;
 
 // Produce requests on this loop that are answered together: the event is set when none is parked.
 struct ProduceWait {
@@ -126,30 +128,6 @@ class FetchWatch {
   FetchWatch* after_ = nullptr;
 };
 
-// A follower's session that wants to hear of each change of the partition, until it leaves.
-class FollowerWatch {
- public:
-  FollowerWatch() = default;
-  FollowerWatch(const FollowerWatch&) = delete;
-  FollowerWatch& operator=(const FollowerWatch&) = delete;
-  // Null when it watches none, or the partition is gone.
-  [[nodiscard]] Partition* partition() const { return partition_; }
-  void leave();
-
-  // Both are called in the middle of the partition's step. `urgent`: a waiting fetch should look.
-  virtual void partition_changed(bool urgent) = 0;
-  // Another session of the same follower has taken the partition.
-  virtual void displaced() = 0;
-
- protected:
-  ~FollowerWatch() { leave(); }
-
- private:
-  friend class Partition;
-  Partition* partition_ = nullptr;
-  base::BrokerId follower_{-1};
-};
-
 struct Truncation {
   base::Offset end;
   bool everything = false;                    // the log starts anew at `end`
@@ -183,7 +161,6 @@ void set_error(wire::FetchResponse::PartitionData& data, wire::ErrorCode error);
 void fill_partition_data(wire::FetchResponse::PartitionData& data, ReadOutcome& outcome);
 
 class ReplicaManager;
-class ReplicationThrottle;
 
 class Partition final : public storage::LogListener, private RemoteLog::Owner {
  public:
@@ -239,8 +216,6 @@ class Partition final : public storage::LogListener, private RemoteLog::Owner {
     Partition* partition_;
   };
   rt::Task<> idle();
-  // stop() ends it.
-  rt::Task<> pause_for(base::Duration time);
 
   // A place in the order of appends. A request takes one for each of its partitions before it waits
   // for anything, so that two requests of one producer cannot overtake each other anywhere. Each
@@ -267,6 +242,9 @@ class Partition final : public storage::LogListener, private RemoteLog::Owner {
   rt::Task<> write_marker(record::EndTxnMarker marker, std::int16_t transaction_version,
                           base::Instant deadline, ParkedProduce* parked);
 
+  [[nodiscard]] auto& as_leader(this auto& self) { return self.leader_; }
+  [[nodiscard]] auto& as_follower(this auto& self) { return self.follower_; }
+  [[nodiscard]] auto& recovery(this auto& self) { return self.recovery_; }
   [[nodiscard]] PartitionTransactions& transactions() { return transactions_; }
   class Copies;  // partition_copies.h
   // Counts the times that it went on without appends for which its disk had no space.
@@ -308,65 +286,10 @@ class Partition final : public storage::LogListener, private RemoteLog::Owner {
   void set_record_rules(std::unique_ptr<RecordRules> rules);
   [[nodiscard]] bool has_record_rules() const { return rules_ != nullptr; }
 
-  // --- As the leader of other replicas
-  void brokers_changed(const metadata::Image& image);
-  // What a read would say, without its records.
-  [[nodiscard]] ReadOutcome check_follower_fetch(const replica::FetchPosition& position);
-  // The follower has everything below the position, which check_follower_fetch() has accepted.
-  void follower_fetched(const replica::FetchPosition& position, base::Offset log_start,
-                        bool lacks_space);
-  // Corrects what check_follower_fetch() has said by what the follower shows of its log.
-  void weigh_claim(const replica::FetchPosition& position, const replica::LogClaim& claim,
-                   ReadOutcome& outcome);
-  // Followers delete only what lies below it. Only while the log is open.
-  [[nodiscard]] replica::MissingStart missing_start() const;
-  // For OffsetForLeaderEpoch, after check_read().
-  [[nodiscard]] logstate::EpochEndOffset end_for_consumer(base::LeaderEpoch requested);
-  void watch_for(base::BrokerId follower, FollowerWatch& watch);
-  [[nodiscard]] bool is_in_sync(base::BrokerId replica) const;
-  [[nodiscard]] bool throttled_as_leader() const;
-  // The follower that a consumer in this rack should read from; -1: this leader (KIP-392).
-  [[nodiscard]] base::BrokerId replica_in_rack(std::string_view rack, base::Offset offset) const;
-
-  // --- As a follower, for its fetcher
-  // Returns when the log is loaded and all of it is durable.
-  rt::Task<storage::Result<void>> prepare_to_follow();
-  // Moves from the batches.
-  [[nodiscard]] storage::Result<void> append_fetched(std::span<record::StoredBatch> batches);
-  // What it shows to its leader; nothing when its log proves nothing.
-  [[nodiscard]] std::optional<replica::LogClaim> claim() const;
-  void set_missing_on_leader(replica::MissingStart missing) { missing_on_leader_ = missing; }
-  // The leader has found that this log does not diverge from its own.
-  void matched_leader();
-  void set_leader_high_watermark(base::Offset offset);
+  // Truncates a follower's log. A registration that comes meanwhile waits for the end.
   rt::Task<storage::Result<void>> truncate(Truncation truncation);
-  // The throttle for fetched records that begin at this offset; null when they have none.
-  [[nodiscard]] ReplicationThrottle* follower_throttle(base::Offset from) const;
-  [[nodiscard]] bool throttled_as_follower() const;
-  // Whether consumers may read here although another replica leads.
-  [[nodiscard]] bool serves_as_follower() const;
-  [[nodiscard]] bool in_isr() const { return follows_in_sync_; }
-
-  // Damage has taken records from the log. Another replica may have them, even one that was
-  // asked: after compaction they need not fit in.
-  [[nodiscard]] bool is_incomplete() const;
-  // What its leader or a follower has last said of that.
-  void note_incomplete(base::BrokerId other, bool incomplete);
-  // For a replica that is being removed, before stop(): the remaining ones may lack its records.
-  [[nodiscard]] bool may_be_only_copy() const;
-
   // Before the first registration: trouble with the log makes the replica withdraw.
   void expect_other_replicas() { replicated_ = true; }
-  // The replica has told the controller that it is offline, and takes no role until it is well.
-  [[nodiscard]] bool withdrawn() const { return state_.withdrawn(); }
-  // Drops silent followers from the ISR, hands the leadership over, or ends a handover.
-  void apply_reachability(const metadata::Image& image,
-                          const replica::ReachabilityVerdict& verdict);
-  // Its followers could not reach it, and the present leader has not reached it since.
-  [[nodiscard]] bool handed_over() const { return handed_over_; }
-
-  // The controller's answer to what the core asked of it.
-  void altered(const replica::AlterPartitionAnswer& answer);
 
   rt::Task<ReadOutcome> read(ReadTerms terms);
   // The same at once; nothing when it takes a read(): the disk, or the log's state, is needed.
@@ -384,20 +307,10 @@ class Partition final : public storage::LogListener, private RemoteLog::Owner {
   [[nodiscard]] wire::ErrorCode check_read(base::LeaderEpoch current_leader_epoch,
                                            bool leader_only = true) const;
 
-  // storage::LogListener
-  void durable_end_moved(storage::Log& log, base::Offset durable_end) override;
-  void log_start_moved(storage::Log& log, base::Offset log_start) override;
-  void log_failed(storage::Log& log, const storage::Error& error) override;
-  void records_lost(storage::Log& log) override;
-  void directory_changed(storage::Log& log) override;
-  void log_cleaned(storage::Log& log) override;
-
  private:
   friend class FetchWatch;
-  friend class FollowerWatch;
+  friend class PartitionPart;
   using Event = replica::PartitionState::Event;
-  struct Repair;
-  struct Seeking;
   struct Ticker;
   struct Observing {
     PartitionObserver* observer;
@@ -408,33 +321,16 @@ class Partition final : public storage::LogListener, private RemoteLog::Owner {
   [[nodiscard]] replica::Replica& core() { return replica_.value(); }
   [[nodiscard]] const replica::Replica& core() const { return replica_.value(); }
 
-  // partition_replication.cc
-  void notify_followers(bool urgent);
-  void change_fetcher();
-  static rt::Task<> load_log_of(ReplicaManager* replicas, base::TopicIdPartition id);
+  // storage::LogListener
+  void durable_end_moved(storage::Log& log, base::Offset durable_end) override;
+  void log_start_moved(storage::Log& log, base::Offset log_start) override;
+  void log_failed(storage::Log& log, const storage::Error& error) override;
+  void records_lost(storage::Log& log) override;
+  void directory_changed(storage::Log& log) override;
+  void log_cleaned(storage::Log& log) override;
+
+  // partition_truncation.cc
   rt::Task<storage::Result<void>> truncate_log(Truncation truncation);
-
-  // partition_claims.cc; it has to see each registration.
-  [[nodiscard]] bool is_elected_on_request(const metadata::Partition& registration);
-
-  [[nodiscard]] CopyFacts copy_facts() const;
-  // True when the follower must keep its records and ask again.
-  [[nodiscard]] bool yields_to(const metadata::Image& image, base::BrokerId follower,
-                               const replica::LogClaim& claim, base::Offset common);
-
-  // partition_doubt.cc
-  void tell_core_of_unshared();
-  void note_missed_deletion(base::Offset deleted_below);
-  [[nodiscard]] base::Offset deletion_due() const;
-  // False when it has to be tried again.
-  rt::Task<bool> repeat_deletion(base::Offset start);
-  void resolve_doubt_if_due();
-  static rt::Task<> resolve_doubt_of(ReplicaManager* replicas, base::TopicIdPartition id);
-
-  // partition_keeping.cc
-  void note_holders(const replica::AlterPartition* proposed = nullptr);
-  [[nodiscard]] storage::Keep keep_for(const Truncation& truncation) const;
-
   // After a truncation without a role: the replica takes the one that the metadata gives it.
   void resume_after_change();
 
@@ -452,38 +348,13 @@ class Partition final : public storage::LogListener, private RemoteLog::Owner {
   [[nodiscard]] std::expected<storage::AppendInfo, wire::ErrorCode> append_for_coordinator(
       record::StoredBatch batch, const OwnTerms& terms);
 
-  // partition_repair.cc
-  // Whether the controller can be told that this one replica is offline.
-  [[nodiscard]] bool may_withdraw() const;
-  void withdraw(std::string_view cause);
-  void append_failed(const storage::Error& error);
-  static rt::Task<> repair_of(ReplicaManager* replicas, base::TopicIdPartition id);
-  rt::Task<> repair();
-  // False while it is not known yet whether another replica has what this one has lost.
-  rt::Task<bool> repair_loss(metadata::Partition registration, Repair* repair);
-  // False when the log cannot tell its holes at present.
-  rt::Task<bool> look_for_holes(Repair* repair);
-  rt::Task<> fill_from_others(Repair* repair);
-  // The log gets what the leader has: by filling, or else by a truncation.
-  rt::Task<> repair_from_leader(base::BrokerId leader, Repair* repair);
-  [[nodiscard]] std::vector<base::BrokerId> other_replicas() const;
-  // True when the replica may not take this role, because its log has lost records.
-  [[nodiscard]] bool withdraws_for_loss(const metadata::Partition& registration);
-  static rt::Task<> settle_loss_of(ReplicaManager* replicas, base::TopicIdPartition id);
-  // Nothing when the partition is about to go.
-  rt::Task<std::optional<metadata::Partition>> wait_until_offline();
-
-  // partition_holes.cc
-  void want_lost_records(std::span<const record::StoredBatch> batches);
-  void seek_wanted();
-  static rt::Task<> seek_wanted_of(ReplicaManager* replicas, base::TopicIdPartition id);
-  rt::Task<> seek_once(Seeking* seeking);
-
   // kNone when the replica has a log that it may serve.
   [[nodiscard]] wire::ErrorCode unavailable() const;
   [[nodiscard]] replica::LogOffsets log_offsets() const;
 
   [[nodiscard]] base::Instant now() const;
+  // stop() ends it.
+  rt::Task<> pause_for(base::Duration time);
   void apply(const replica::Output& output);
   void notify(void (PartitionObserver::*event)()) {
     for (const Observing& each : observers_) (each.observer->*event)();
@@ -522,31 +393,12 @@ class Partition final : public storage::LogListener, private RemoteLog::Owner {
   std::uint16_t isr_size_ = 0;     // for the metrics; 0 on a follower
   replica::PartitionState state_;  // a log that only refuses appends says so itself
   std::unique_ptr<std::string> failure_;
-  // Of a replica that is being added: the leader's high watermark when the copy began.
-  base::Offset copy_end_ = base::kNoOffset;
-  bool being_added_ = false;      // by a reassignment
-  bool replicated_ = false;       // other brokers have replicas
-  bool follows_in_sync_ = false;  // the metadata has it in the ISR
-  bool isr_has_spare_ = false;    // the ISR is large enough for acks=all without this replica
-  bool seeking_ = false;          // a task asks other replicas for lost records
-  bool loading_ = false;          // for a follower's fetch
-  bool handed_over_ = false;
-  bool resolving_ = false;  // resolve_doubt_of() runs
-  bool needs_operator_ =
-      false;  // there was no leader, and no rule would elect this replica uncleanly
-  // Of a follower that was offline when it withdrew: the metadata must show it before a truncation.
-  std::optional<base::DirectoryId> fence_directory_;
-  bool leads_with_loss_ = false;                   // no other replica can have what it has lost
   std::unique_ptr<metadata::Partition> deferred_;  // it came during a truncation
   std::uint32_t tails_lost_ = 0;
-  base::LeaderEpoch matched_in_{-1};  // the last epoch whose leader had all of this log
-  base::LeaderEpoch holders_in_{-1};
-  std::vector<replica::IsrMember> holders_;  // processes that had all its committed records then
-  std::vector<base::BrokerId> incomplete_;
-  replica::MissingStart missing_on_leader_;
-  base::Offset deleted_on_follower_{0};  // while leading: see replica::LogClaim::deleted_below
-  ReplicaFetcher* fetcher_ = nullptr;
-  std::vector<FollowerWatch*> followers_;
+  bool replicated_ = false;  // other brokers have replicas
+  PartitionLeader leader_{*this};
+  PartitionFollower follower_{*this};
+  ReplicaRecovery recovery_{*this};
   std::optional<replica::Replica> replica_;
   std::uint64_t next_ticket_ = 0;
   std::uint64_t serving_ticket_ = 0;
@@ -562,5 +414,35 @@ class Partition final : public storage::LogListener, private RemoteLog::Owner {
   std::unique_ptr<Ticker> ticker_;
   PartitionTransactions transactions_;
 };
+
+ReplicaManager* PartitionPart::replicas() const { return partition_->replicas_; }
+base::Instant PartitionPart::now() const { return partition_->now(); }
+storage::Log* PartitionPart::log() const { return partition_->log_; }
+RemoteLog* PartitionPart::remote() const { return partition_->remote_; }
+const replica::PartitionState& PartitionPart::state() const { return partition_->state_; }
+bool PartitionPart::replicated() const { return partition_->replicated_; }
+wire::ErrorCode PartitionPart::unavailable() const { return partition_->unavailable(); }
+replica::Replica& PartitionPart::core() const { return partition_->core(); }
+void PartitionPart::apply(const replica::Output& output) { partition_->apply(output); }
+rt::Task<> PartitionPart::pause_for(base::Duration time) { return partition_->pause_for(time); }
+
+void PartitionPart::check_position(const replica::FetchPosition& position,
+                                   ReadOutcome& outcome) const {
+  static_cast<void>(partition_->check_read_terms({.position = position}, outcome));
+}
+
+void PartitionPart::begin_withdrawal() {
+  partition_->state_.step(Partition::Event::kWithdraw);
+  partition_->deferred_.reset();
+}
+
+void PartitionPart::end_withdrawal() {
+  partition_->state_.step(Partition::Event::kRepaired);
+  apply(core().step(replica::LogChanged{partition_->log_offsets()}, now()));
+}
+
+rt::Task<storage::Result<void>> PartitionPart::truncate_log(Truncation truncation) {
+  return partition_->truncate_log(std::move(truncation));
+}
 
 }  // namespace moldau::broker

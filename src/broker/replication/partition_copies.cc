@@ -25,13 +25,13 @@ ProduceOutcome Partition::Copies::append(std::vector<record::StoredBatch> batche
   if (!info) {
     outcome.error = static_cast<wire::ErrorCode>(info.error().code);
     outcome.message = info.error().message;
-    partition_->append_failed(info.error());
+    partition_->recovery_.repair.append_failed(info.error());
     return outcome;
   }
   partition_->policy_->copied(latest);
   partition_->apply(partition_->core().step(replica::Appended{partition_->log_->end_offset()},
                                             partition_->now()));
-  partition_->notify_followers(true);
+  partition_->leader_.notify_followers(true);
   return outcome;
 }
 

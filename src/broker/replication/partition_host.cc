@@ -159,11 +159,11 @@ void PartitionHost::follow(Partition& partition, const metadata::Partition& regi
     return;
   // An operator has elected a replica that the controller knew only as lost. Its repair goes on
   // once it is offline again, now as the only candidate.
-  if (partition.withdrawn() && registration.leader == replicas_->node_id() &&
+  if (partition.recovery().repair.withdrawn() && registration.leader == replicas_->node_id() &&
       registration.directory_of(replicas_->node_id()) == base::kDirectoryUnassigned) {
     replicas_->tell_directory(partition.id(), metadata::withdrawn_from(log->directory_id()));
   }
-  if (partition.withdrawn() || partition.handed_over()) return;
+  if (partition.recovery().repair.withdrawn() || partition.as_leader().handed_over()) return;
   // A replica that was offline may lack committed records. It stays offline for the controller,
   // which therefore does not elect it, until it has caught up with the leader.
   if (registration.has_leader() && !registration.isr.contains(replicas_->node_id()) &&
@@ -175,15 +175,15 @@ void PartitionHost::follow(Partition& partition, const metadata::Partition& regi
 
 void PartitionHost::brokers_changed() {
   const ImagePtr image = replicas_->image();
-  for_each([&](Partition& partition) { partition.brokers_changed(*image); });
+  for_each([&](Partition& partition) { partition.as_leader().brokers_changed(*image); });
 }
 
 bool PartitionHost::apply_reachability(const replica::ReachabilityVerdict& verdict) {
   const ImagePtr image = replicas_->image();
   bool handed_over = false;
   for_each([&](Partition& partition) {
-    partition.apply_reachability(*image, verdict);
-    handed_over = handed_over || partition.handed_over();
+    partition.as_leader().apply_reachability(*image, verdict);
+    handed_over = handed_over || partition.as_leader().handed_over();
   });
   return handed_over;
 }
@@ -212,7 +212,7 @@ void PartitionHost::remove(const base::TopicIdPartition& id) {
   }
   const std::uint64_t removal = ++removals_;
   Partition* partition = found->second.get();
-  const bool only_copy = partition->may_be_only_copy();
+  const bool only_copy = partition->recovery().keeper.may_be_only_copy();
   leaving_.emplace(removal, std::move(found->second));
   partitions_.erase(found);
   partition->stop(wire::ErrorCode::kUnknownTopicOrPartition);

@@ -24,7 +24,7 @@ void Partition::open_remote_log() {
 RemoteLog::Owner::Facts Partition::facts() const {
   return {.state = state_,
           .sole = !replicated_,
-          .leads_with_loss = leads_with_loss_,
+          .leads_with_loss = recovery_.repair.leads_with_loss(),
           .config = config_};
 }
 
@@ -34,7 +34,7 @@ void Partition::download_ended() {
 }
 
 void Partition::ask_for_election() {
-  withdraw("the store's manifest has a later leader epoch than the metadata");
+  recovery_.repair.withdraw("the store's manifest has a later leader epoch than the metadata");
 }
 
 bool Partition::checks_remote_first(const metadata::Partition& registration) {
@@ -52,7 +52,7 @@ bool Partition::checks_remote_first(const metadata::Partition& registration) {
 rt::Task<> Partition::check_remote(std::unique_ptr<Use> use, RemoteLog::Check check) {
   const auto verdict = co_await remote_->check_before_leading(checks_remote_in_, check);
   if (verdict == RemoteLog::Verdict::kMayLead) {
-    if (!state_.stopped() && !log_->lost_from()) leads_with_loss_ = false;
+    if (!state_.stopped() && !log_->lost_from()) recovery_.repair.loss_ended();
   } else if (verdict == RemoteLog::Verdict::kNeedsElection) {
     ask_for_election();
   } else if (!state_.stopped()) {

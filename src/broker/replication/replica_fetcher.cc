@@ -216,10 +216,10 @@ wire::FetchRequest ReplicaFetcher::next_request() {
     asked.fetch_offset = log.end_offset();
     asked.last_fetched_epoch = last_record_epoch(log);
     if (followed.claims) {
-      const auto claim = followed.partition->claim();
+      const auto claim = followed.partition->recovery().claims.claim();
       if (claim) asked.unknown_tags = {replica::claim_tag(*claim)};
     }
-    if (followed.partition->is_incomplete()) {
+    if (followed.partition->recovery().keeper.is_incomplete()) {
       asked.unknown_tags.push_back({.tag = replica::kIncompleteTag, .bytes = {}});
     }
     without_space_.erase(id);
@@ -234,7 +234,8 @@ wire::FetchRequest ReplicaFetcher::next_request() {
     // A start that is not durable yet must not complete a DeleteRecords.
     asked.log_start_offset = followed.moving_start ? base::Offset(0) : log.log_start_offset();
     // A throttle is the more even, the less one fetch brings.
-    const bool fixed = settings.fetch_bytes_chosen || followed.partition->throttled_as_follower();
+    const bool fixed =
+        settings.fetch_bytes_chosen || followed.partition->as_follower().is_throttled();
     asked.partition_max_bytes =
         fixed ? settings.fetch_bytes_max : channel_->fetch_bytes(settings.fetch_bytes_max);
   }

@@ -145,7 +145,8 @@ rt::Task<> ReplicaFetcher::take_response(wire::FetchResponse response) {
 bool ReplicaFetcher::take_partition(Followed& followed, const PartitionData& data) {
   if (data.error_code == wire::ErrorCode::kNone ||
       data.error_code == wire::ErrorCode::kOffsetOutOfRange) {
-    followed.partition->set_missing_on_leader(replica::missing_start_in(data.unknown_tags));
+    followed.partition->recovery().keeper.set_missing_on_leader(
+        replica::missing_start_in(data.unknown_tags));
   }
   if (data.error_code != wire::ErrorCode::kNone) {
     take_error(followed, data.error_code);
@@ -166,8 +167,9 @@ bool ReplicaFetcher::take_partition(Followed& followed, const PartitionData& dat
     scope_.spawn(truncate(ticket, {.end = end}, {}));
     return false;
   }
-  partition.matched_leader();
-  partition.note_incomplete(leader_, wire::has_tag(data.unknown_tags, replica::kIncompleteTag));
+  partition.recovery().keeper.matched_leader();
+  partition.recovery().keeper.note_incomplete(
+      leader_, wire::has_tag(data.unknown_tags, replica::kIncompleteTag));
   followed.leader_start = data.log_start_offset;
   const bool has_records = data.records && !data.records->empty();
   if (has_records && !follows_compaction(*replicas_, partition, data)) {
@@ -185,7 +187,7 @@ bool ReplicaFetcher::take_partition(Followed& followed, const PartitionData& dat
     limit_compaction(*replicas_, leader_, *partition.log(),
                      catches_up ? wire::CompactionTag() : *marks);
   }
-  if (followed.ready) partition.set_leader_high_watermark(data.high_watermark);
+  if (followed.ready) partition.as_follower().set_leader_high_watermark(data.high_watermark);
   // Also after an append that was refused: nothing else frees the space of a full disk.
   if (followed.leader_start > partition.log()->log_start_offset() &&
       !std::exchange(followed.moving_start, true)) {
@@ -193,7 +195,8 @@ bool ReplicaFetcher::take_partition(Followed& followed, const PartitionData& dat
   }
   if (!followed.ready) return false;
   followed.backoff.reset();
-  ReplicationThrottle* throttle = appended ? partition.follower_throttle(fetched_from) : nullptr;
+  ReplicationThrottle* throttle =
+      appended ? partition.as_follower().throttle_from(fetched_from) : nullptr;
   if (throttle == nullptr || !data.records) return appended;
   const base::Instant now = replicas_->loop().now();
   const bool balances = throttle == &replicas_->node().throttles().new_replicas;
@@ -218,7 +221,7 @@ bool ReplicaFetcher::append(Followed& followed, const base::ByteChain& records) 
     scope_.spawn(truncate(ticket, {.end = first}, std::move(*batches)));
     return false;
   }
-  const auto appended = followed.partition->append_fetched(*batches);
+  const auto appended = followed.partition->as_follower().append_fetched(*batches);
   // A replica that cannot append may have left this fetcher.
   if (!appended && find(ticket) != nullptr) retry_later(followed, appended.error().message);
   return appended.has_value();
@@ -261,7 +264,7 @@ rt::Task<> ReplicaFetcher::make_ready(Ticket ticket, base::Duration delay) {
   // In short steps, since the throttle may be lifted or the replica get in sync.
   while (find(ticket) != nullptr && find(ticket)->partition->log() != nullptr) {
     const Partition& partition = *find(ticket)->partition;
-    const auto* throttle = partition.follower_throttle(partition.log()->end_offset());
+    const auto* throttle = partition.as_follower().throttle_from(partition.log()->end_offset());
     if (throttle == nullptr) break;
     // New replicas queue up. If each waited for the later ones' debt too, all would fetch at once.
     const bool queues = throttle == &replicas_->node().throttles().new_replicas;
@@ -272,7 +275,8 @@ rt::Task<> ReplicaFetcher::make_ready(Ticket ticket, base::Duration delay) {
   }
   Followed* followed = find(ticket);
   if (followed == nullptr) co_return;
-  const storage::Result<void> prepared = co_await followed->partition->prepare_to_follow();
+  const storage::Result<void> prepared =
+      co_await followed->partition->as_follower().prepare_to_follow();
   followed = find(ticket);
   if (followed == nullptr) co_return;
   if (!prepared) co_return retry_later(*followed, prepared.error().message);
@@ -320,7 +324,7 @@ rt::Task<> ReplicaFetcher::truncate(Ticket ticket, Truncation truncation,
   auto done = co_await followed->partition->truncate(truncation);
   followed = find(ticket);
   if (followed != nullptr && done && !then_append.empty()) {
-    done = followed->partition->append_fetched(then_append);
+    done = followed->partition->as_follower().append_fetched(then_append);
     followed = find(ticket);
   }
   if (followed == nullptr) co_return;

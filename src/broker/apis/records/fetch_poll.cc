@@ -235,8 +235,8 @@ class LoopReads {
   // learns late of new records.
   [[nodiscard]] bool leader_only(const Partition& partition, base::LeaderEpoch told) const {
     const bool was_sent = !terms_.rack.empty() && told != base::kNoLeaderEpoch;
-    if (terms_.debugging || was_sent) return !partition.in_isr();
-    return !terms_.from_followers || !partition.serves_as_follower();
+    if (terms_.debugging || was_sent) return !partition.as_follower().in_isr();
+    return !terms_.from_followers || !partition.as_follower().serves_consumers();
   }
 
   // Sends the consumer to a replica in its own rack (KIP-392).
@@ -245,7 +245,8 @@ class LoopReads {
         partition.check_read(item.current_leader_epoch) != wire::ErrorCode::kNone) {
       return false;
     }
-    item.data.preferred_read_replica = partition.replica_in_rack(terms_.rack, item.next_offset);
+    item.data.preferred_read_replica =
+        partition.as_leader().replica_in_rack(terms_.rack, item.next_offset);
     if (item.data.preferred_read_replica == base::kNoBroker) return false;
     item.data.high_watermark = partition.readable_end(false);
     item.data.last_stable_offset = partition.readable_end(true);

@@ -175,9 +175,10 @@ rt::Task<EpochEnd> epoch_end_here(ApiContext& shard, base::TopicIdPartition id, 
       co_return end;
     }
   }
-  const auto found = terms.of_consumer ? (*ready)->end_for_consumer(terms.requested)
-                                       : (*ready)->replica()->end_offset_for(
-                                             terms.requested, (*ready)->log()->epochs());
+  const auto found =
+      terms.of_consumer
+          ? (*ready)->recovery().claims.end_for_consumer(terms.requested)
+          : (*ready)->replica()->end_offset_for(terms.requested, (*ready)->log()->epochs());
   end.leader_epoch = found.epoch;
   end.end_offset = found.end_offset;
   co_return end;

@@ -118,7 +118,7 @@ Partition* SharePartition::look() {
 // A replica stops leading to fill a hole, so records come back only with a new load.
 void SharePartition::follow_log(const Partition& partition) {
   const base::Offset start = partition.replica()->log_start();
-  const replica::MissingStart missing = partition.missing_start();
+  const replica::MissingStart missing = partition.recovery().keeper.missing_start();
   const bool others_may_have = missing.from < missing.upto && !partition.replica()->is_sole();
   deliveries_->pass_log_start(others_may_have ? missing.from : start);
   if (others_may_have) deliveries_->await({missing.from, missing.upto});

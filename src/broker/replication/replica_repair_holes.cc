@@ -1,6 +1,6 @@
 // A replica may serve with holes: it led when no other replica responded, or it has copied such a
 // leader's placeholders. It asks the other replicas until each has responded. When one has the
-// records, it withdraws as if it had just lost them (partition_repair.cc), and so never changes its
+// records, it withdraws as if it had just lost them (replica_repair.cc), and so never changes its
 // log under a reader, a coordinator or an append.
 #include <algorithm>
 #include <chrono>
@@ -13,6 +13,7 @@
 #include "replication/partition.h"
 #include "replication/replica_fetcher.h"
 #include "replication/replica_manager.h"
+#include "replication/replica_repair.h"
 
 namespace moldau::broker {
 namespace {
@@ -23,7 +24,7 @@ constexpr base::Duration kReopenPauseMax = std::chrono::hours(1);
 
 }  // namespace
 
-struct Partition::Seeking {
+struct ReplicaRepair::Seeking {
   // What the log said when `holes` were found.
   std::vector<base::Offset> notes;
   std::uint64_t past = 0;
@@ -33,50 +34,52 @@ struct Partition::Seeking {
   base::Instant not_before;
 };
 
-void Partition::want_lost_records(std::span<const record::StoredBatch> batches) {
+void ReplicaRepair::want_lost_records(std::span<const record::StoredBatch> batches) {
   bool in_hole = false;
   for (const record::StoredBatch& batch : batches) {
     const bool begins = !std::exchange(in_hole, record::is_placeholder(batch.header)) && in_hole;
-    if (begins) log_->want(batch.header.base_offset);
+    if (begins) log()->want(batch.header.base_offset);
   }
 }
 
-void Partition::seek_wanted() {
-  if (seeking_ || log_->wanted().empty() || !state_.live()) return;
+void ReplicaRepair::seek_wanted() {
+  if (seeking_ || log()->wanted().empty() || !state().live()) return;
   seeking_ = true;
-  replicas_->spawn(seek_wanted_of(replicas_, id_));
+  replicas()->spawn(seek_wanted_of(replicas(), partition().id()));
 }
 
-rt::Task<> Partition::seek_wanted_of(ReplicaManager* replicas, base::TopicIdPartition id) {
+rt::Task<> ReplicaRepair::seek_wanted_of(ReplicaManager* replicas, base::TopicIdPartition id) {
   Partition* partition = replicas->partitions().find_awake(id);
-  if (partition == nullptr || !partition->seeking_) co_return;
-  const Use use(*partition);
+  if (partition == nullptr) co_return;
+  ReplicaRepair& self = partition->recovery().repair;
+  if (!self.seeking_) co_return;
+  const Partition::Use use(*partition);
   Seeking seeking{.pause = kSeekPause};
-  while (partition->live() && !partition->log_->wanted().empty()) {
-    co_await partition->seek_once(&seeking);
-    if (partition->live() && !partition->is_incomplete()) {
-      partition->notify_followers(true);
-      if (partition->fetcher_ != nullptr) partition->fetcher_->tell_leader(id);
+  while (partition->live() && !partition->log()->wanted().empty()) {
+    co_await self.seek_once(&seeking);
+    if (partition->live() && !partition->recovery().keeper.is_incomplete()) {
+      partition->as_leader().notify_followers(true);
+      if (ReplicaFetcher* fetcher = partition->as_follower().fetcher()) fetcher->tell_leader(id);
     }
-    co_await partition->pause_for(kSeekPause);
+    co_await self.pause_for(kSeekPause);
   }
-  partition->seeking_ = false;
+  self.seeking_ = false;
 }
 
-rt::Task<> Partition::seek_once(Seeking* seeking) {
-  if (state_.held()) co_return;
+rt::Task<> ReplicaRepair::seek_once(Seeking* seeking) {
+  if (state().held()) co_return;
   if (!may_withdraw()) {
     // It cannot get the records, so compaction, forks and the tier shall not wait for them.
-    if (!co_await log_->note_gone(log_->wanted())) co_return;
-    static_cast<void>(co_await log_->forget_wanted(log_->wanted()));
+    if (!co_await log()->note_gone(log()->wanted())) co_return;
+    static_cast<void>(co_await log()->forget_wanted(log()->wanted()));
     co_return;
   }
-  if (log_->lost_from() || now() < seeking->not_before) co_return;
-  if (seeking->notes != log_->wanted() || seeking->past != log_->past_changes()) {
-    seeking->past = log_->past_changes();
-    seeking->notes = log_->wanted();
+  if (log()->lost_from() || now() < seeking->not_before) co_return;
+  if (seeking->notes != log()->wanted() || seeking->past != log()->past_changes()) {
+    seeking->past = log()->past_changes();
+    seeking->notes = log()->wanted();
     seeking->lacking.clear();
-    auto holes = co_await log_->holes();
+    auto holes = co_await log()->holes();
     if (!holes) {
       seeking->notes.clear();
       co_return;
@@ -84,19 +87,19 @@ rt::Task<> Partition::seek_once(Seeking* seeking) {
     seeking->holes = std::move(holes->all);
   }
   std::erase_if(seeking->holes,
-                [&](const storage::Hole& hole) { return hole.upto <= log_->log_start_offset(); });
+                [&](const storage::Hole& hole) { return hole.upto <= log()->log_start_offset(); });
   bool all_lack = true;
   for (const base::BrokerId other : other_replicas()) {
     if (seeking->holes.empty() || seeking->lacking.contains(other)) continue;
-    HoleFiller filler(*replicas_, *this, other, HoleFiller::Mode::kLook);
+    HoleFiller filler(*replicas(), partition(), other, HoleFiller::Mode::kLook);
     const FillOutcome outcome = co_await filler.run(seeking->holes);
-    if (!live() || state_.held() || log_->lost_from()) co_return;
+    if (!partition().live() || state().held() || log()->lost_from()) co_return;
     if (outcome.found) {
       seeking->not_before = now() + seeking->pause;
       seeking->pause = std::min(2 * seeking->pause, kReopenPauseMax);
-      replicas_->loop().mark("lost records found elsewhere");
+      replicas()->loop().mark("lost records found elsewhere");
       // After an error the next look finds them again.
-      static_cast<void>(co_await log_->reopen_loss());
+      static_cast<void>(co_await log()->reopen_loss());
       co_return;
     }
     if (outcome.kind == FillOutcome::Kind::kAsked) {
@@ -107,15 +110,15 @@ rt::Task<> Partition::seek_once(Seeking* seeking) {
   }
   // New notes may share their segment with the old ones. The next look has both.
   const auto is_unchanged = [&] {
-    return !log_->lost_from() && seeking->notes == log_->wanted() &&
-           seeking->past == log_->past_changes();
+    return !log()->lost_from() && seeking->notes == log()->wanted() &&
+           seeking->past == log()->past_changes();
   };
   if (!all_lack || !is_unchanged()) co_return;
   std::vector<base::Offset> gone;
   gone.reserve(seeking->holes.size());
   for (const storage::Hole& hole : seeking->holes) gone.push_back(hole.upto - 1);
-  if (co_await log_->note_gone(std::move(gone)) && is_unchanged()) {
-    static_cast<void>(co_await log_->forget_wanted(seeking->notes));
+  if (co_await log()->note_gone(std::move(gone)) && is_unchanged()) {
+    static_cast<void>(co_await log()->forget_wanted(seeking->notes));
   }
 }
 

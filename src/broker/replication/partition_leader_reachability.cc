@@ -4,6 +4,7 @@
 #include "metadata/replica_status.h"
 #include "replica/reachability.h"
 #include "replication/partition.h"
+#include "replication/partition_leader.h"
 #include "replication/replica_manager.h"
 
 namespace moldau::broker {
@@ -32,22 +33,23 @@ bool has_better_leader(const metadata::Image& image, const metadata::Partition& 
 
 }  // namespace
 
-void Partition::apply_reachability(const metadata::Image& image,
-                                   const replica::ReachabilityVerdict& verdict) {
-  if (!replicated_ || state_.stopped() || unavailable() != wire::ErrorCode::kNone) return;
-  const metadata::Partition* registration = image.partition(id_);
+void PartitionLeader::apply_reachability(const metadata::Image& image,
+                                         const replica::ReachabilityVerdict& verdict) {
+  if (!replicated() || state().stopped() || unavailable() != wire::ErrorCode::kNone) return;
+  const metadata::Partition* registration = image.partition(partition().id());
   if (registration == nullptr || registration->partition_epoch != core().partition_epoch()) return;
   if (handed_over_ && verdict.yields_to.empty() &&
       verdict.connected.contains(registration->leader)) {
     handed_over_ = false;
-    replicas_->partitions().follow(*this, *registration);
+    replicas()->partitions().follow(partition(), *registration);
   }
-  if (!is_leader()) return;
-  if (may_withdraw() && has_better_leader(image, *registration, verdict)) {
+  if (!partition().is_leader()) return;
+  ReplicaRepair& repair = partition().recovery().repair;
+  if (repair.may_withdraw() && has_better_leader(image, *registration, verdict)) {
     handed_over_ = true;
-    replicas_->loop().mark("unreachable leader handed over");
-    withdraw(verdict.yields_to.empty() ? "none of its followers can reach this broker"
-                                       : "another broker cannot reach this one");
+    replicas()->loop().mark("unreachable leader handed over");
+    repair.withdraw(verdict.yields_to.empty() ? "none of its followers can reach this broker"
+                                              : "another broker cannot reach this one");
   } else if (!verdict.leave_isr.empty()) {
     apply(core().step(
         replica::FollowersSilent{.ids = {verdict.leave_isr.begin(), verdict.leave_isr.end()},

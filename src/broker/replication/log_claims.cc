@@ -1,4 +1,6 @@
 // What a follower shows of its log, and what a leader does if that is more (replica/log_claim.h).
+#include "replication/log_claims.h"
+
 #include <algorithm>
 
 #include "metadata/replica_status.h"
@@ -36,45 +38,46 @@ base::Offset inherited_end(const replica::Replica& leader) {
 
 // The metadata also calls it unclean when the last leader returns without being eligible, and
 // nobody has asked for that.
-bool Partition::is_elected_on_request(const metadata::Partition& registration) {
-  const base::BrokerId self = replicas_->node_id();
+bool LogClaims::is_elected_on_request(const metadata::Partition& registration) {
+  const base::BrokerId self = replicas()->node_id();
   const bool unclean =
       registration.leader_recovery_state == metadata::LeaderRecoveryState::kRecovering;
   if (registration.leader != self) {
     // An operator's election puts a withdrawn replica into the ISR.
     const bool leads_again = registration.last_known_elr.contains(self) &&
                              !registration.isr.contains(self) &&
-                             !is_lost(*replicas_->image(), registration, self);
+                             !is_lost(*replicas()->image(), registration, self);
     // A damaged replica withdraws once more after an operator has elected it.
     needs_operator_ = !registration.has_leader() && (!leads_again || (needs_operator_ && unclean));
     return false;
   }
-  return unclean && (needs_operator_ || config_->unclean_leader_election);
+  return unclean && (needs_operator_ || partition().config().unclean_leader_election);
 }
 
-std::optional<replica::LogClaim> Partition::claim() const {
-  const std::optional<base::Offset> unshared = log_->unshared_from();
-  const base::Offset end = unshared.value_or(log_->end_offset());
-  if (log_->lost_from() || end == base::Offset(0)) return std::nullopt;
-  auto shown = replica::claim_of(log_->epochs(), log_->high_watermark(), end);
-  if (!shown && end == log_->log_start_offset()) {
-    shown = replica::claim_of_emptied(unshared ? std::nullopt : log_->latest_epoch(), end);
+std::optional<replica::LogClaim> LogClaims::claim() const {
+  const std::optional<base::Offset> unshared = log()->unshared_from();
+  const base::Offset end = unshared.value_or(log()->end_offset());
+  if (log()->lost_from() || end == base::Offset(0)) return std::nullopt;
+  auto shown = replica::claim_of(log()->epochs(), log()->high_watermark(), end);
+  if (!shown && end == log()->log_start_offset()) {
+    shown = replica::claim_of_emptied(unshared ? std::nullopt : log()->latest_epoch(), end);
   }
   // A log that has just begun anew does not know why its leader starts there.
-  if (shown && log_->latest_epoch()) shown->deleted_below = missing_start().from;
+  if (shown && log()->latest_epoch())
+    shown->deleted_below = partition().recovery().keeper.missing_start().from;
   return shown;
 }
 
-void Partition::weigh_claim(const replica::FetchPosition& position, const replica::LogClaim& claim,
+void LogClaims::weigh_claim(const replica::FetchPosition& position, const replica::LogClaim& claim,
                             ReadOutcome& outcome) {
   using enum wire::ErrorCode;
   if (outcome.error != kNone && outcome.error != kOffsetOutOfRange) return;
-  const ImagePtr image = replicas_->image();
+  const ImagePtr image = replicas()->image();
   // Without a record the follower names no last epoch, by which it could be found to diverge.
   const bool emptied =
       position.last_fetched_epoch == base::kNoLeaderEpoch && claim.end > core().log_start();
   if (outcome.decision.diverging || emptied) {
-    const metadata::Partition* registration = image->partition(id_);
+    const metadata::Partition* registration = image->partition(partition().id());
     const metadata::BrokerRegistration* broker = image->broker(position.replica);
     // The follower asks again when the metadata has come.
     if (registration == nullptr || broker == nullptr || position.broker_epoch != broker->epoch ||
@@ -82,9 +85,9 @@ void Partition::weigh_claim(const replica::FetchPosition& position, const replic
       outcome = {.error = kLeaderNotAvailable};
       return;
     }
-    if (copy_facts().rewinding) return;
+    if (partition().recovery().keeper.copy_facts().rewinding) return;
     const bool eligible = is_candidate(*registration, position.replica);
-    base::Offset common = replica::common_end(claim, log_->epochs(), log_->end_offset());
+    base::Offset common = replica::common_end(claim, log()->epochs(), log()->end_offset());
     // Nothing was committed without it, whatever it remembers of its epochs.
     if (emptied && eligible) common = std::max(inherited_end(core()), core().high_watermark());
     if (common < claim.end && yields_to(*image, position.replica, claim, common)) {
@@ -100,9 +103,9 @@ void Partition::weigh_claim(const replica::FetchPosition& position, const replic
   if (outcome.error == kNone) note_missed_deletion(claim.deleted_below);
 }
 
-bool Partition::yields_to(const metadata::Image& image, base::BrokerId follower,
+bool LogClaims::yields_to(const metadata::Image& image, base::BrokerId follower,
                           const replica::LogClaim& claim, base::Offset common) {
-  const metadata::Partition* registration = image.partition(id_);
+  const metadata::Partition* registration = image.partition(partition().id());
   const metadata::BrokerRegistration* broker = image.broker(follower);
   ASSERT(registration != nullptr && broker != nullptr);
   const base::Offset own_from = inherited_end(core());
@@ -113,36 +116,36 @@ bool Partition::yields_to(const metadata::Image& image, base::BrokerId follower,
       .leader_overrules = core().overrules(),
       .follower_committed = claim.high_watermark > common,
       .follower_newer = claim.epochs.back().epoch >
-                        log_->epoch_for_offset(own_from - 1).value_or(base::kNoLeaderEpoch),
+                        log()->epoch_for_offset(own_from - 1).value_or(base::kNoLeaderEpoch),
       .follower_eligible = is_candidate(*registration, follower),
       .follower_offline = metadata::is_offline(*broker, *registration),
-      .cut_on_purpose = copy_facts().may_have_rewound};
+      .cut_on_purpose = partition().recovery().keeper.copy_facts().may_have_rewound};
   if (!replica::upholds_claim(facts)) return false;
   // This log is an older copy, and the follower may lack committed records too. So the partition
   // goes on as if the controller had noticed the restore.
   if (facts.follower_committed && !facts.follower_eligible &&
       can_wait_for_eligible(image, *registration)) {
-    LOG_WARN(replicas_->loop().log(), "replication",
+    LOG_WARN(replicas()->loop().log(), "replication",
              "broker {follower} has committed offsets of {topic}-{partition} from {offset} on, "
              "which this leader lacks. It gives up its role, and an eligible replica leads; if "
              "none returns, run `moldau cluster elect`",
-             follower, topic_, id_.partition, common);
-    replicas_->loop().mark("leader learns that it is an older copy");
+             follower, partition().topic(), partition().id().partition, common);
+    replicas()->loop().mark("leader learns that it is an older copy");
     apply(core().step(replica::YieldTo{.committed = true}, now()));
-    replicas_->tell_directory(id_, base::kDirectoryLost);
+    replicas()->tell_directory(partition().id(), base::kDirectoryLost);
     return true;
   }
   const replica::IsrMember successor{.id = follower, .epoch = broker->epoch};
   const replica::Output output = core().step(
       replica::YieldTo{.successor = successor, .committed = facts.follower_committed}, now());
   if (output.alter_partition) {
-    LOG_WARN(replicas_->loop().log(), "replication",
+    LOG_WARN(replicas()->loop().log(), "replication",
              "broker {follower} has the offsets from {offset} to {last} of {topic}-{partition}, "
              "which this leader lacks and which {are} committed; it asks the controller to elect "
              "that broker",
-             follower, common, claim.end - 1, topic_, id_.partition,
+             follower, common, claim.end - 1, partition().topic(), partition().id().partition,
              std::string_view(facts.follower_committed ? "are" : "may be"));
-    replicas_->loop().mark("leader yields to a longer log");
+    replicas()->loop().mark("leader yields to a longer log");
   }
   apply(output);
   return true;

@@ -3,6 +3,8 @@
 // the ISR. Only then does it take a role again, so whatever it has lost, it has lost in an old
 // leader epoch. It fills its holes from the other replicas (hole_filler.h), and truncates only when
 // the leader cannot fill them. PartitionHost::follow() names the real directory again.
+#include "replication/replica_repair.h"
+
 #include <algorithm>
 #include <chrono>
 #include <map>
@@ -57,30 +59,6 @@ base::DirectoryId other_offline_directory(const base::DirectoryId& recorded,
   return recorded == withdrawn ? base::kDirectoryLost : withdrawn;
 }
 
-// A controller of Apache Kafka elects by the directories from before a report. So it records the
-// replica's return and leaves the partition without a leader, until it hears the same again.
-// A report that is made while the first one awaits its response is not sent, so it takes several.
-rt::Task<> repeat_return_for_kafka(ReplicaManager* replicas, Partition* partition,
-                                   const replica::PartitionState* state) {
-  int reports = 0;
-  base::Instant due = replicas->loop().now();
-  while (!state->stopped() && !state->withdrawn() && !partition->handed_over()) {
-    const ImagePtr image = replicas->image();
-    const metadata::Partition* registration = image->partition(partition->id());
-    const storage::Log* log = partition->log();
-    if (registration == nullptr || registration->has_leader() || log == nullptr ||
-        !registration->replicas.contains(replicas->node_id()) || !has_controller_of_kafka(*image)) {
-      co_return;
-    }
-    if (!replicas->is_offline(*registration) && replicas->loop().now() >= due) {
-      replicas->tell_directory(partition->id(), log->directory_id());
-      if (++reports == kReturnReportsMax) co_return;
-      due = replicas->loop().now() + kRepairLook * (1 << reports);
-    }
-    co_await partition->pause_for(kRepairLook);
-  }
-}
-
 // The store may have the records of missing files.
 rt::Task<base::Offset> readable_start(storage::Log* log) {
   const base::Offset local = log->local_log_start_offset();
@@ -91,7 +69,7 @@ rt::Task<base::Offset> readable_start(storage::Log* log) {
 
 }  // namespace
 
-struct Partition::Repair {
+struct ReplicaRepair::Repair {
   base::Instant since;
   base::Instant waits_until;  // for responses
   bool wait_logged = false;
@@ -137,108 +115,104 @@ struct Partition::Repair {
   }
 };
 
-std::vector<base::BrokerId> Partition::other_replicas() const {
-  const ImagePtr image = replicas_->image();
-  const metadata::Partition* registration = image->partition(id_);
+std::vector<base::BrokerId> ReplicaRepair::other_replicas() const {
+  const ImagePtr image = replicas()->image();
+  const metadata::Partition* registration = image->partition(partition().id());
   if (registration == nullptr) return {};
   std::vector<base::BrokerId> others = registration->replicas.to_vector();
-  std::erase(others, replicas_->node_id());
+  std::erase(others, replicas()->node_id());
   return others;
 }
 
-rt::Task<> Partition::pause_for(base::Duration time) {
-  const base::Instant until = now() + time;
-  while (!state_.stopped() && now() < until) {
-    rt::TimedEvent pause(replicas_->loop(), until);
-    FetchWatch stopping(pause);
-    watch(stopping);
-    co_await pause.wait();
-  }
-}
+bool ReplicaRepair::withdrawn() const { return state().withdrawn(); }
 
-bool Partition::may_withdraw() const {
+bool ReplicaRepair::may_withdraw() const {
   if (base::planted(base::PlantedBug::kDamagedReplicaStays)) return false;
-  const auto version = replicas_->image()->metadata_version();
-  return replicated_ && replica_ && version && version->directory_assignment();
+  const auto version = replicas()->image()->metadata_version();
+  return replicated() && partition().replica() != nullptr && version &&
+         version->directory_assignment();
 }
 
-void Partition::append_failed(const storage::Error& error) {
+void ReplicaRepair::append_failed(const storage::Error& error) {
   if (error.code != storage::ErrorCode::kKafkaStorageError || error.offline) return;
   // A replica without space does not return as a spare one, so the leadership cannot go in circles.
-  if (follows_in_sync_ && isr_has_spare_ && may_withdraw()) withdraw(error.message);
+  const bool in_isr = partition().as_follower().in_isr();
+  if (in_isr && isr_has_spare_ && may_withdraw()) withdraw(error.message);
 }
 
-void Partition::records_lost(storage::Log& log) {
-  const std::optional<base::Offset> from = log.lost_from();
+void ReplicaRepair::check_for_loss(storage::Log& checked) {
+  const std::optional<base::Offset> from = checked.lost_from();
   if (from && may_withdraw()) withdraw(loss_text(*from));
-  if (from && remote_ != nullptr) remote_->log_damaged();
+  if (from && remote() != nullptr) remote()->log_damaged();
   seek_wanted();
 }
 
-bool Partition::withdraws_for_loss(const metadata::Partition& registration) {
-  const std::optional<base::Offset> from = log_->lost_from();
+bool ReplicaRepair::withdraws_for_loss(const metadata::Partition& registration) {
+  const std::optional<base::Offset> from = log()->lost_from();
   if (!from || !may_withdraw()) return false;
   if (leads_with_loss_ && !registration.has_leader()) return false;
-  if (leads_with_loss_ && registration.leader == replicas_->node_id()) {
-    if (!is_leader()) replicas_->spawn(settle_loss_of(replicas_, id_));
+  if (leads_with_loss_ && registration.leader == replicas()->node_id()) {
+    if (!partition().is_leader()) replicas()->spawn(settle_loss_of(replicas(), partition().id()));
     return false;
   }
   withdraw(loss_text(*from));
   return true;
 }
 
-rt::Task<> Partition::settle_loss_of(ReplicaManager* replicas, base::TopicIdPartition id) {
+rt::Task<> ReplicaRepair::settle_loss_of(ReplicaManager* replicas, base::TopicIdPartition id) {
   Partition* partition = replicas->partitions().find_awake(id);
   if (partition == nullptr || !partition->is_leader()) co_return;
-  const Use use(*partition);
+  const Partition::Use use(*partition);
   LOG_ERROR(replicas->loop().log(), "replication",
             "{topic}-{partition} goes on without the records that it has lost: no other replica "
             "is eligible, or the election was unclean",
-            partition->topic_, id.partition);
+            partition->topic(), id.partition);
   replicas->loop().mark("last replica leads with a loss");
   // Should this fail, the replica withdraws once more after its next start.
-  static_cast<void>(co_await partition->log_->settle_loss());
+  static_cast<void>(co_await partition->log()->settle_loss());
 }
 
-void Partition::withdraw(std::string_view cause) {
-  if (state_.withdrawn() || state_.stopped()) return;
-  state_.step(Event::kWithdraw);
+void ReplicaRepair::withdraw(std::string_view cause) {
+  if (state().withdrawn() || state().stopped()) return;
+  begin_withdrawal();
   leads_with_loss_ = false;
-  deferred_.reset();
   fence_directory_.reset();
-  const ImagePtr image = replicas_->image();
-  const metadata::Partition* registration = image->partition(id_);
-  if (fetcher_ != nullptr && registration != nullptr && replicas_->is_offline(*registration)) {
+  const ImagePtr image = replicas()->image();
+  const metadata::Partition* registration = image->partition(partition().id());
+  const bool follows = partition().as_follower().fetcher() != nullptr;
+  if (follows && registration != nullptr && replicas()->is_offline(*registration)) {
     fence_directory_ =
-        other_offline_directory(registration->directory_of(replicas_->node_id()), *log_);
+        other_offline_directory(registration->directory_of(replicas()->node_id()), *log());
   }
-  if (replicated_) {
-    LOG_WARN(replicas_->loop().log(), "replication",
+  if (replicated()) {
+    LOG_WARN(replicas()->loop().log(), "replication",
              "this replica of {topic}-{partition} leaves the ISR, and another one leads: {error}; "
              "it copies what it lacks as soon as it can",
-             topic_, id_.partition, cause);
+             partition().topic(), partition().id().partition, cause);
   } else {
-    LOG_WARN(replicas_->loop().log(), "replication",
-             "the only replica of {topic}-{partition} asks to be elected again: {error}", topic_,
-             id_.partition, cause);
+    LOG_WARN(replicas()->loop().log(), "replication",
+             "the only replica of {topic}-{partition} asks to be elected again: {error}",
+             partition().topic(), partition().id().partition, cause);
   }
-  replicas_->loop().mark("replica withdrew");
+  replicas()->loop().mark("replica withdrew");
   apply(core().stop(wire::ErrorCode::kNotLeaderOrFollower));
-  replicas_->tell_directory(id_, metadata::withdrawn_from(log_->directory_id()));
-  replicas_->spawn(repair_of(replicas_, id_));
+  replicas()->tell_directory(partition().id(), metadata::withdrawn_from(log()->directory_id()));
+  replicas()->spawn(repair_of(replicas(), partition().id()));
 }
 
-rt::Task<> Partition::repair_of(ReplicaManager* replicas, base::TopicIdPartition id) {
+rt::Task<> ReplicaRepair::repair_of(ReplicaManager* replicas, base::TopicIdPartition id) {
   Partition* partition = replicas->partitions().find_awake(id);
-  if (partition != nullptr && partition->state_.withdrawn()) co_await partition->repair();
+  if (partition != nullptr && partition->recovery().repair.withdrawn()) {
+    co_await partition->recovery().repair.repair();
+  }
 }
 
-rt::Task<std::optional<metadata::Partition>> Partition::wait_until_offline() {
-  while (!state_.stopped()) {
-    const ImagePtr image = replicas_->image();
-    const metadata::Partition* registration = image->partition(id_);
-    if (registration != nullptr && !state_.truncating() && log_->failure() == nullptr &&
-        replicas_->is_offline(*registration)) {
+rt::Task<std::optional<metadata::Partition>> ReplicaRepair::wait_until_offline() {
+  while (!state().stopped()) {
+    const ImagePtr image = replicas()->image();
+    const metadata::Partition* registration = image->partition(partition().id());
+    if (registration != nullptr && !state().truncating() && log()->failure() == nullptr &&
+        replicas()->is_offline(*registration)) {
       co_return *registration;
     }
     // A log does not tell when it takes records again.
@@ -247,51 +221,52 @@ rt::Task<std::optional<metadata::Partition>> Partition::wait_until_offline() {
   co_return std::nullopt;
 }
 
-rt::Task<bool> Partition::look_for_holes(Repair* repair) {
-  if (repair->losses != log_->loss_count()) {
+rt::Task<bool> ReplicaRepair::look_for_holes(Repair* repair) {
+  if (repair->losses != log()->loss_count()) {
     repair->asked.clear();
     repair->holes.reset();
     repair->fills_from = now();
   }
   if (!repair->holes) {
-    repair->losses = log_->loss_count();
-    auto holes = co_await log_->holes();
+    repair->losses = log()->loss_count();
+    auto holes = co_await log()->holes();
     if (!holes) repair->fills_from = now() + kFillAgainAfter;
-    if (!holes || repair->losses != log_->loss_count()) co_return false;
+    if (!holes || repair->losses != log()->loss_count()) co_return false;
     repair->holes = std::move(*holes);
   }
-  if (repair->found().missing_from) repair->start = co_await readable_start(log_);
-  co_return repair->losses == log_->loss_count();
+  if (repair->found().missing_from) repair->start = co_await readable_start(log());
+  co_return repair->losses == log()->loss_count();
 }
 
-rt::Task<> Partition::fill_from_others(Repair* repair) {
+rt::Task<> ReplicaRepair::fill_from_others(Repair* repair) {
   for (const base::BrokerId other : other_replicas()) {
-    if (repair->is_put_off(*log_, now()) || !co_await look_for_holes(repair)) co_return;
-    if (!replicas_->brokers().locate(other) || state_.stopped()) continue;
+    if (repair->is_put_off(*log(), now()) || !co_await look_for_holes(repair)) co_return;
+    if (!replicas()->brokers().locate(other) || state().stopped()) continue;
     const auto known = repair->asked.find(other);
     if (known != repair->asked.end() && known->second.kind == FillOutcome::Kind::kAsked &&
         !known->second.has_more && known->second.log_start >= repair->start) {
       continue;
     }
-    HoleFiller filler(*replicas_, *this, other, HoleFiller::Mode::kFill);
-    const std::uint64_t past = log_->past_changes();
+    HoleFiller filler(*replicas(), partition(), other, HoleFiller::Mode::kFill);
+    const std::uint64_t past = log()->past_changes();
     const FillOutcome outcome = co_await filler.run(repair->found().all);
     repair->asked[other] = outcome;
-    if (past != log_->past_changes()) repair->holes.reset();
-    if (outcome.found && past == log_->past_changes()) repair->fills_from = now() + kFillAgainAfter;
+    if (past != log()->past_changes()) repair->holes.reset();
+    if (outcome.found && past == log()->past_changes())
+      repair->fills_from = now() + kFillAgainAfter;
   }
   static_cast<void>(co_await look_for_holes(repair));
 }
 
-rt::Task<> Partition::repair_from_leader(base::BrokerId leader, Repair* repair) {
-  if (repair->is_put_off(*log_, now()) || !co_await look_for_holes(repair)) co_return;
+rt::Task<> ReplicaRepair::repair_from_leader(base::BrokerId leader, Repair* repair) {
+  if (repair->is_put_off(*log(), now()) || !co_await look_for_holes(repair)) co_return;
   storage::Holes holes = repair->found();
   const base::Offset unplaced = holes.unplaced.value_or(base::Offset(INT64_MAX));
   std::erase_if(holes.all, [&](const storage::Hole& hole) { return hole.from >= unplaced; });
-  const std::uint64_t past = log_->past_changes();
-  HoleFiller filler(*replicas_, *this, leader, HoleFiller::Mode::kFromLeader);
+  const std::uint64_t past = log()->past_changes();
+  HoleFiller filler(*replicas(), partition(), leader, HoleFiller::Mode::kFromLeader);
   FillOutcome outcome = co_await filler.run(holes.all);
-  if (past != log_->past_changes()) repair->holes.reset();
+  if (past != log()->past_changes()) repair->holes.reset();
   if (outcome.kind == FillOutcome::Kind::kUnsupported) {
     outcome = {.copy_from = holes.all.empty() ? holes.unplaced : holes.all.front().from};
   }
@@ -299,34 +274,34 @@ rt::Task<> Partition::repair_from_leader(base::BrokerId leader, Repair* repair) 
   if (holes.missing_from && outcome.log_start < repair->start)
     outcome.copy_from = holes.missing_from;
   if (outcome.kind == FillOutcome::Kind::kFailed) repair->fills_from = now() + kFillAgainAfter;
-  if (outcome.kind != FillOutcome::Kind::kAsked || !outcome.leads || state_.stopped()) co_return;
+  if (outcome.kind != FillOutcome::Kind::kAsked || !outcome.leads || state().stopped()) co_return;
   if (outcome.copy_from || holes.unplaced) {
     const base::Offset end = outcome.copy_from.value_or(unplaced);
     repair->holes.reset();
     const auto truncated = co_await truncate_log({.end = end, .for_damage = true});
     if (!truncated) {
-      LOG_WARN(replicas_->loop().log(), "replication",
-               "{topic}-{partition} cannot drop its damage yet: {error}", topic_, id_.partition,
-               truncated.error().message);
+      LOG_WARN(replicas()->loop().log(), "replication",
+               "{topic}-{partition} cannot drop its damage yet: {error}", partition().topic(),
+               partition().id().partition, truncated.error().message);
       repair->fills_from = now() + kFillAgainAfter;
       co_return;
     }
-    replicas_->loop().mark("replica dropped its damage");
+    replicas()->loop().mark("replica dropped its damage");
     // The next look finds what is left: the truncation may have met more damage.
-    if (log_->lost_from() < log_->end_offset()) co_return;
+    if (log()->lost_from() < log()->end_offset()) co_return;
   } else {
     // What the leader lacks too, a third replica may have.
     if (!co_await look_for_holes(repair)) co_return;
     const std::size_t losses = repair->losses;
     if (!repair->found().all.empty()) co_await fill_from_others(repair);
-    if (losses != log_->loss_count() || !repair->holes) co_return;
+    if (losses != log()->loss_count() || !repair->holes) co_return;
   }
   // After a failure the next look finds the loss again.
-  static_cast<void>(co_await log_->settle_loss());
+  static_cast<void>(co_await log()->settle_loss());
 }
 
-rt::Task<bool> Partition::repair_loss(metadata::Partition registration, Repair* repair) {
-  if (!log_->lost_from()) co_return true;
+rt::Task<bool> ReplicaRepair::repair_loss(metadata::Partition registration, Repair* repair) {
+  if (!log()->lost_from()) co_return true;
   // Another replica may have led meanwhile.
   if (std::exchange(repair->asked_in, registration.leader_epoch) != registration.leader_epoch) {
     repair->asked.clear();
@@ -335,54 +310,54 @@ rt::Task<bool> Partition::repair_loss(metadata::Partition registration, Repair* 
   }
   if (!registration.has_leader()) {
     if (now() < repair->asks_from) co_return false;
-    const std::size_t losses = log_->loss_count();
+    const std::size_t losses = log()->loss_count();
     co_await fill_from_others(repair);
-    if (losses != log_->loss_count()) co_return false;
+    if (losses != log()->loss_count()) co_return false;
     repair->asks_from = now() + kAskAgainAfter;
     // That took time, and the step has to fit the present metadata.
-    const ImagePtr image = replicas_->image();
-    const metadata::Partition* present = image->partition(id_);
-    if (state_.stopped() || present == nullptr ||
+    const ImagePtr image = replicas()->image();
+    const metadata::Partition* present = image->partition(partition().id());
+    if (state().stopped() || present == nullptr ||
         present->partition_epoch != registration.partition_epoch) {
       co_return false;
     }
   }
-  const base::DirectoryId recorded = registration.directory_of(replicas_->node_id());
+  const base::DirectoryId recorded = registration.directory_of(replicas()->node_id());
   const base::DirectoryId fence = fence_directory_.value_or(recorded);
-  const bool is_current = repair->holes && repair->losses == log_->loss_count();
+  const bool is_current = repair->holes && repair->losses == log()->loss_count();
   const replica::RepairFacts facts{
-      .self = replicas_->node_id(),
+      .self = replicas()->node_id(),
       .has_leader = registration.has_leader(),
       .isr = registration.isr.to_vector(),
       .eligible = registration.eligible_leader_replicas.to_vector(),
-      .unclean_election = config_->unclean_leader_election,
+      .unclean_election = partition().config().unclean_leader_election,
       .may_be_joining = recorded != fence,
       .exhausted = is_current ? repair->exhausted() : std::vector<base::BrokerId>(),
       .is_filled = is_current && repair->holes->all.empty() && !repair->holes->unplaced &&
                    !repair->holes->missing_from,
-      .awaits_response = repair->awaits_response(*replicas_)};
+      .awaits_response = repair->awaits_response(*replicas())};
   switch (replica::next_repair_step(facts)) {
     case replica::RepairStep::kWaitForCopy:
       if (!std::exchange(repair->wait_logged, true)) {
-        log_wait_for_copy(replicas_->loop(), *this, facts);
+        log_wait_for_copy(replicas()->loop(), partition(), facts);
       }
       co_return false;
     case replica::RepairStep::kAskAgain:
       co_return false;
     case replica::RepairStep::kGoOnWhole:
-      static_cast<void>(co_await log_->settle_loss());
+      static_cast<void>(co_await log()->settle_loss());
       co_return false;
     case replica::RepairStep::kLeadWithLoss:
       leads_with_loss_ = true;
       co_return true;
     case replica::RepairStep::kLeaveIsr:
-      replicas_->tell_directory(id_, metadata::withdrawn_from(log_->directory_id()));
+      replicas()->tell_directory(partition().id(), metadata::withdrawn_from(log()->directory_id()));
       co_return false;
     case replica::RepairStep::kLeaveElr:
-      replicas_->tell_directory(id_, other_offline_directory(recorded, *log_));
+      replicas()->tell_directory(partition().id(), other_offline_directory(recorded, *log()));
       co_return false;
     case replica::RepairStep::kFenceJoin:
-      replicas_->tell_directory(id_, fence);
+      replicas()->tell_directory(partition().id(), fence);
       co_return false;
     case replica::RepairStep::kCopyFromLeader:
       co_await repair_from_leader(registration.leader, repair);
@@ -391,8 +366,31 @@ rt::Task<bool> Partition::repair_loss(metadata::Partition registration, Repair* 
   co_return false;
 }
 
-rt::Task<> Partition::repair() {
-  const Use use(*this);
+// A controller of Apache Kafka elects by the directories from before a report. So it records the
+// replica's return and leaves the partition without a leader, until it hears the same again.
+// A report that is made while the first one awaits its response is not sent, so it takes several.
+rt::Task<> ReplicaRepair::repeat_return_for_kafka() {
+  int reports = 0;
+  base::Instant due = replicas()->loop().now();
+  while (!state().stopped() && !state().withdrawn() && !partition().as_leader().handed_over()) {
+    const ImagePtr image = replicas()->image();
+    const metadata::Partition* registration = image->partition(partition().id());
+    if (registration == nullptr || registration->has_leader() || log() == nullptr ||
+        !registration->replicas.contains(replicas()->node_id()) ||
+        !has_controller_of_kafka(*image)) {
+      co_return;
+    }
+    if (!replicas()->is_offline(*registration) && replicas()->loop().now() >= due) {
+      replicas()->tell_directory(partition().id(), log()->directory_id());
+      if (++reports == kReturnReportsMax) co_return;
+      due = replicas()->loop().now() + kRepairLook * (1 << reports);
+    }
+    co_await pause_for(kRepairLook);
+  }
+}
+
+rt::Task<> ReplicaRepair::repair() {
+  const Partition::Use use(partition());
   Repair repair{.since = now()};
   for (;;) {
     const std::optional<metadata::Partition> registration = co_await wait_until_offline();
@@ -402,10 +400,9 @@ rt::Task<> Partition::repair() {
                           now() - repair.since > std::chrono::minutes(1);
     if (gives_up) leads_with_loss_ = true;
     if (gives_up || co_await repair_loss(*registration, &repair)) {
-      state_.step(Event::kRepaired);
-      apply(core().step(replica::LogChanged{log_offsets()}, now()));
-      replicas_->partitions().follow(*this, *registration);
-      co_await repeat_return_for_kafka(replicas_, this, &state_);
+      end_withdrawal();
+      replicas()->partitions().follow(partition(), *registration);
+      co_await repeat_return_for_kafka();
       co_return;
     }
     co_await pause_for(kRepairLook);

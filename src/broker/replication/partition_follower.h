@@ -1,0 +1,54 @@
+// PartitionFollower is a follower's side of replication: it joins the ReplicaFetcher of its leader,
+// and appends what that fetches. It is a member of its Partition in every role, and used on that
+// partition's loop only.
+#pragma once
+
+#include <span>
+
+#include "base/ids.h"
+#include "metadata/image.h"
+#include "record/validate.h"
+#include "replication/partition_part.h"
+#include "rt/task.h"
+#include "storage/log_store.h"
+
+namespace moldau::broker {
+
+class ReplicaFetcher;
+class ReplicationThrottle;
+
+class PartitionFollower : private PartitionPart {
+ public:
+  using PartitionPart::PartitionPart;
+
+  // Notes whether the replica is in the ISR, and whether a reassignment is adding it.
+  void note_registration(const metadata::Partition& registration);
+  // Leaves the present fetcher, and joins that of the leader if the core has the follower's role.
+  void change_fetcher();
+  // Returns null while the replica follows no leader.
+  [[nodiscard]] ReplicaFetcher* fetcher() const { return fetcher_; }
+
+  // Returns when the log is loaded and all of it is durable.
+  rt::Task<storage::Result<void>> prepare_to_follow();
+  // Appends the leader's batches, and moves from them.
+  [[nodiscard]] storage::Result<void> append_fetched(std::span<record::StoredBatch> batches);
+  void set_leader_high_watermark(base::Offset offset);
+  // Returns the throttle for fetched records that begin at this offset, or null if none applies.
+  [[nodiscard]] ReplicationThrottle* throttle_from(base::Offset from) const;
+  // Reports whether a throttle applies to the next fetch.
+  [[nodiscard]] bool is_throttled() const;
+
+  // Reports whether the metadata has this replica in the ISR.
+  [[nodiscard]] bool in_isr() const { return in_isr_; }
+  // Reports whether consumers may read here although another replica leads.
+  [[nodiscard]] bool serves_consumers() const;
+
+ private:
+  ReplicaFetcher* fetcher_ = nullptr;
+  // The leader's high watermark when this replica, which is being added, began to copy.
+  base::Offset copy_end_ = base::kNoOffset;
+  bool being_added_ = false;  // a reassignment is adding this replica
+  bool in_isr_ = false;
+};
+
+}  // namespace moldau::broker
