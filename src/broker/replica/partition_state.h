@@ -1,6 +1,7 @@
-// The state of a partition on its broker: the phase of its life, and what keeps it from taking a
-// role. These are two values because a truncation or a withdrawal may begin while the log is still
-// loading, and ends in its own time after a stop. Pure.
+// The state of a partition on its broker: its phase, from opening to stopped, and what keeps it
+// from taking a role. These are two values because a truncation or a withdrawal (the replica
+// reports itself as offline, to be repaired) may begin while the log is still loading, and ends in
+// its own time after a stop. Pure.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +19,7 @@ class PartitionState {
     kStopped,  // it is being removed, or the broker stops
     kFailed,   // stopped, and requests get a storage error
   };
+  // What keeps the replica from becoming a leader or a follower.
   enum class Hold : std::uint8_t {
     kNone,
     kTruncating,
@@ -38,9 +40,9 @@ class PartitionState {
 
   PartitionState() = default;
 
-  // Nothing when the event cannot happen in this state.
+  // Returns the state after the event, or nothing if the event cannot happen in this state.
   [[nodiscard]] std::optional<PartitionState> after(Event event) const;
-  // Asserts that the event can happen.
+  // Changes to the state after the event, and asserts that the event can happen.
   void step(Event event);
 
   [[nodiscard]] Phase phase() const { return phase_; }
@@ -48,7 +50,7 @@ class PartitionState {
   [[nodiscard]] bool opening() const {
     return phase_ == Phase::kOpening || phase_ == Phase::kLoading;
   }
-  // The log is open, and the partition has neither stopped nor failed.
+  // Reports whether the log is open, and the partition has neither stopped nor failed.
   [[nodiscard]] bool live() const { return phase_ == Phase::kLoading || phase_ == Phase::kServing; }
   [[nodiscard]] bool failed() const {
     return phase_ == Phase::kOpenFailed || phase_ == Phase::kFailed;

@@ -1,6 +1,6 @@
-// The keys of records that another log lacks. Compaction explains such a record only if that log
-// has a later one with its key, or if its transaction was aborted. Pure; compressed batches belong
-// on rt::Work.
+// AbsentKeys collects the keys of this replica's records that another replica's log lacks.
+// Compaction explains such a record only if the other log has a later one with its key, or if its
+// transaction was aborted. Pure; compressed batches belong on rt::Work.
 #pragma once
 
 #include <cstddef>
@@ -16,22 +16,27 @@ namespace moldau::broker {
 
 class AbsentKeys {
  public:
-  // In the order of their offsets: the batches that the other log lacks, and all markers.
+  // Adds a batch of this log. Call it in offset order, for the batches that the other log lacks and
+  // for all transaction markers. Tombstones below `purged_upto` need no explanation.
   void add(const record::BatchView& own, base::Offset purged_upto);
-  // In the order of their offsets: the other log's markers, and what its compaction has passed.
+  // Removes the keys that a batch of the other log explains. Call it in offset order, for that
+  // log's transaction markers and for the batches that its compaction has passed.
   void explain_by(const record::BatchView& theirs);
 
+  // Returns how many keys are still unexplained.
   [[nodiscard]] std::size_t size() const;
+  // Reports whether some keys belong to a transaction whose marker has not been seen.
   [[nodiscard]] bool awaits_marker() const;
-  // Of the records that are not explained; kNoOffset if there is none.
+  // Returns the highest offset of an unexplained record, or kNoOffset if there is none.
   [[nodiscard]] base::Offset last_offset() const;
 
  private:
-  using Offsets = std::map<std::uint64_t, base::Offset>;  // the last one, by the hash of the key
+  // Maps the hash of a key to the offset of its last record.
+  using Offsets = std::map<std::uint64_t, base::Offset>;
 
   void end_transaction(const record::BatchView& control);
 
-  // Each open transaction has its own, and kNoProducerId has all other records.
+  // The keys of each open transaction, by producer. kNoProducerId has those of all other records.
   std::map<base::ProducerId, Offsets> keys_;
   // A bit for each hash that was added. It spares most lookups, which miss the CPU's caches.
   std::vector<bool> filter_;

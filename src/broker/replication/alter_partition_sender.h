@@ -18,8 +18,8 @@ class AlterPartitionSender {
   AlterPartitionSender(ReplicaManager& replicas, rt::Loop& loop)
       : replicas_(&replicas), scope_(loop) {}
 
-  // The partition hears the outcome through Partition::altered(). A change replaces an unsent one
-  // of the same partition.
+  // Queues the change, in place of an unsent one of the same partition. The outcome goes to
+  // PartitionLeader::altered().
   void send(const base::TopicIdPartition& id, replica::AlterPartition change);
   rt::Task<> stop() { co_await scope_.stop_and_join(); }
 

@@ -1,5 +1,6 @@
-// What a partition takes from the newest image for its commits. That image may be ahead of the
-// registration that the partition is given. Pure; any loop.
+// Derives from the newest metadata image the conditions under which a leader commits records. That
+// image may be ahead of the registration (leader, ISR, epochs) that the partition is given. Pure;
+// any loop.
 #pragma once
 
 #include <string>
@@ -11,8 +12,9 @@
 
 namespace moldau::broker {
 
-// A leader whose epoch has ended must not take a minimum from the image. If it was lowered for the
-// successor, the old ISR would commit records that the successor lacks.
+// Reports whether the image has a later leader epoch. The leader must then not take
+// min.insync.replicas from the image: if that was lowered for the successor, the old ISR would
+// commit records that the successor lacks.
 [[nodiscard]] inline bool epoch_has_ended(const metadata::Image& image,
                                           const base::TopicIdPartition& id,
                                           base::LeaderEpoch epoch) {
@@ -20,7 +22,8 @@ namespace moldau::broker {
   return newest != nullptr && newest->leader_epoch > epoch;
 }
 
-// A member that has since left the ISR adds no rack, because it may have returned in another one.
+// Returns the replicas' racks, or none if the minimum has no rule for racks. A member that has
+// since left the ISR adds no rack, because it may have returned in another one.
 [[nodiscard]] inline std::vector<replica::BrokerRack> racks_for_commits(
     const metadata::Image& image, const base::TopicIdPartition& id,
     const metadata::Partition& registration, const metadata::Minimum& minimum) {
@@ -34,6 +37,7 @@ namespace moldau::broker {
   return racks;
 }
 
+// Converts the partition's metadata into the input of replica::Replica.
 [[nodiscard]] inline replica::Registration registration_for_core(
     const metadata::Image& image, const base::TopicIdPartition& id,
     const metadata::Partition& registration, const metadata::Minimum& minimum,

@@ -21,17 +21,18 @@ class ReplicaManager;
 
 class FollowerMonitor {
  public:
-  // `managers`: one for each loop, in their order.
+  // `managers` has one entry for each loop, in the order of the loops.
   FollowerMonitor(std::vector<ReplicaManager*> managers,
                   std::function<base::Duration()> session_timeout);
 
-  // Before the managers stop.
+  // Must be awaited before the managers stop.
   rt::Task<> stop();
 
  private:
   struct Link {
     std::unique_ptr<PeerChannel> channel;
-    base::Instant deadline = base::kNever;  // of the request in flight; there is at most one
+    // The deadline of the request in flight, of which there is at most one.
+    base::Instant deadline = base::kNever;
   };
 
   rt::Task<> run();

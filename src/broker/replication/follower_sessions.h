@@ -1,6 +1,6 @@
-// FollowerSessions has the fetch sessions of the followers whose connections one loop serves. It
-// knows a session's epoch and which loops hold a slice of it; the partitions are in those slices
-// (follower_reads.h). The sessions of consumers cannot displace these. One loop.
+// FollowerSessions holds the fetch sessions of the followers whose connections one loop serves. It
+// knows a session's epoch and which loops have partitions of it; those loops keep the partitions,
+// each in a slice (follower_reads.h). The sessions of consumers cannot displace these. One loop.
 #pragma once
 
 #include <cstddef>
@@ -19,15 +19,16 @@
 
 namespace moldau::broker {
 
-// A follower has a session for each of its cores. Beyond the limit the longest unused one goes.
+// The limit of sessions on one loop; a follower has a session for each of its cores. Beyond the
+// limit, the least recently used session is dropped.
 inline constexpr std::size_t kFollowerSessionsMax = 4096;
 
 struct FollowerSession {
-  std::int32_t id = 0;  // 0: it lasts for one fetch
+  std::int32_t id = 0;  // The id is 0 if the session lasts for one fetch only.
   FollowerSessionKey key;
   base::BrokerId follower{-1};
   std::int32_t next_epoch = 1;
-  std::vector<bool> has_slice;  // by loop
+  std::vector<bool> has_slice;  // For each loop, whether it holds a slice of the session.
   bool busy = false;
   base::Instant used_at;
 };
@@ -37,9 +38,11 @@ class FollowerSessions {
   FollowerSessions(std::size_t loop, std::size_t loops, base::Rng rng)
       : loop_(loop), loops_(loops), rng_(rng) {}
 
-  // The session of the request, new for a full fetch. It is busy until end_fetch().
+  // Returns the request's session, which is a new one for a full fetch. It is busy, and refuses
+  // other fetches, until end_fetch().
   [[nodiscard]] std::expected<std::shared_ptr<FollowerSession>, wire::ErrorCode> begin_fetch(
       const wire::FetchRequest& request, base::BrokerId follower, base::Instant now);
+  // With `lost`, also drops the session, because a loop no longer has its slice.
   void end_fetch(FollowerSession& session, bool lost, base::Instant now);
   [[nodiscard]] std::size_t size() const { return sessions_.size(); }
 

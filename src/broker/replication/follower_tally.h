@@ -16,13 +16,14 @@ namespace moldau::broker {
 
 class FollowerTally {
  public:
-  // Returns how many partitions it has counted in or out.
+  // Updates the counts to this image. Returns how many partitions it had to examine.
   std::size_t follow(const metadata::Image& image, const metadata::BrokerRegistration& self);
-  // Sets followers, which are among round.brokers, isrs_without_self and dropped_by.
+  // Sets the round's `followers` (only those among `round.brokers`), `isrs_without_self` and
+  // `dropped_by`.
   void fill(replica::ReachabilityRound& round) const;
 
  private:
-  // `by`: 1 for a partition that comes, -1 for one that goes.
+  // Adds a partition to the counts if `by` is 1, and removes it if `by` is -1.
   void count(const metadata::BrokerRegistration& self, const metadata::Partition& partition,
              std::int64_t by);
 

@@ -1,6 +1,7 @@
-// HoleFiller gets the records of a log's holes (storage/holes.h) from other replicas. It asks them
-// one at a time, and whether they lead, follow or have withdrawn does not matter: two replicas with
-// different damage complete each other. The partition's loop; the caller uses the partition.
+// HoleFiller gets the records of a log's holes, the ranges of offsets that damage has taken
+// (storage/holes.h), from one other replica. Whether that replica leads, follows or is under repair
+// itself does not matter: two replicas with different damage complete each other. Used on the
+// partition's loop; the caller holds a Partition::Use.
 #pragma once
 
 #include <cstddef>
@@ -19,31 +20,33 @@ namespace moldau::broker {
 class Partition;
 class ReplicaManager;
 
-// What is fetched before a segment is written anew. One partition of a loop holds so much at a
-// time.
+// How many bytes are fetched before a segment is rewritten with them. Only one partition of a loop
+// holds so much at a time.
 inline constexpr std::size_t kPatchBytesMax = std::size_t{64} << 20;
 
 struct FillOutcome {
   enum class Kind : std::uint8_t {
-    kAsked,
-    kNoResponse,   // the replica is down, or not ready
-    kUnsupported,  // its broker runs Kafka or an older release
-    kFailed,       // this log cannot take the records at present
+    kAsked,        // The other replica has responded.
+    kNoResponse,   // The other replica is down, or not ready.
+    kUnsupported,  // Its broker runs Kafka or an older release.
+    kFailed,       // This log cannot take the records at present.
   };
   Kind kind = Kind::kAsked;
-  bool found = false;     // the replica has records that this one lacked
-  bool leads = true;      // in each of its responses
-  bool has_more = false;  // it may still have such records: it is longer, or they do not fit in
-  std::optional<base::Offset> copy_from;  // to have all that it has, this log must be cut there
-  base::Offset log_start{0};              // of the replica
+  bool found = false;  // The other replica has records that this one lacked.
+  bool leads = true;   // The other replica was the leader in each of its responses.
+  // The other replica may have further such records: its log is longer, or they did not fit in.
+  bool has_more = false;
+  // The offset to which this log must be truncated in order to get all that the other replica has.
+  std::optional<base::Offset> copy_from;
+  base::Offset log_start{0};  // The other replica's log start offset.
 };
 
 class HoleFiller {
  public:
   enum class Mode : std::uint8_t {
-    kLook,  // changes nothing, and ends with the first record
-    kFill,
-    kFromLeader,  // ends at FillOutcome::copy_from
+    kLook,        // Changes nothing, and ends when it finds the first record.
+    kFill,        // Writes what it finds into the log.
+    kFromLeader,  // Like kFill, but ends as soon as it sets FillOutcome::copy_from.
   };
 
   HoleFiller(ReplicaManager& replicas, Partition& partition, base::BrokerId other, Mode mode);
@@ -52,10 +55,12 @@ class HoleFiller {
 
  private:
   [[nodiscard]] rt::Task<std::optional<HoleResponse>> ask(base::Offset from, base::Offset upto);
+  // Returns the offset up to which the leader epochs prove that both logs agree.
   [[nodiscard]] base::Offset agreed_upto(const HoleResponse& response) const;
-  // Both are false when the run ends.
+  // These two return false when the run has to end.
   [[nodiscard]] rt::Task<bool> ask_for(storage::Hole hole);
   [[nodiscard]] rt::Task<bool> write_patches();
+  // Lowers FillOutcome::copy_from to the offset.
   void cut_at(base::Offset offset);
 
   ReplicaManager* replicas_;
@@ -67,13 +72,13 @@ class HoleFiller {
   std::vector<storage::Patch> patches_;
   std::size_t patch_bytes_ = 0;
   base::Offset compacted_upto_{0};
-  bool has_turn_ = false;
+  bool has_turn_ = false;  // This filler holds ReplicaManager::filling_turn().
 };
 
-// One request. The error is kNoResponse or kUnsupported.
+// Sends one request for lost records to another broker. The error is kNoResponse or kUnsupported.
 [[nodiscard]] rt::Task<std::expected<HoleResponse, FillOutcome::Kind>> ask_replica(
     ReplicaManager* replicas, base::BrokerId other, HoleRequest asked);
-// The other side, on the partition's loop.
+// Serves a request of ask_replica(). Call it on the partition's loop.
 [[nodiscard]] rt::Task<HoleResponse> read_for_hole(ReplicaManager* replicas, HoleRequest request);
 
 }  // namespace moldau::broker

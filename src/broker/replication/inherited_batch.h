@@ -1,6 +1,7 @@
-// A producer may use the sequences of its inherited batches again: its client may have forgotten
-// the topic when that got another id. Only the records tell that from a retry, whose timestamps and
-// compression may differ. The log's loop.
+// An inherited batch is one that the log got before a mirror's promotion or a restore. Its producer
+// may use the same sequence numbers again, because its client may have forgotten the topic when
+// that got another id. Only the records distinguish such a batch from a retry, whose timestamps and
+// compression may differ. Used on the log's loop.
 #pragma once
 
 #include <cstdint>
@@ -20,11 +21,12 @@ enum class SequenceVerdict : std::uint8_t {
   kUnread,      // the stored batch cannot be read now, so the producer has to ask again
 };
 
-// The batch that begins with the same sequence, if it may be from before a promotion or a restore.
+// Returns the producer's stored batch that begins with the same sequence number as `header`, if
+// that batch may be inherited.
 [[nodiscard]] std::optional<logstate::BatchMetadata> inherited_namesake(
     const storage::Log& log, const record::BatchHeader& header);
 
-// Reads the namesake, and compares its records with those of the batch.
+// Reads the batch that inherited_namesake() finds, and compares its records with those of `batch`.
 [[nodiscard]] rt::Task<SequenceVerdict> judge_sequence(rt::Loop* loop, storage::Log* log,
                                                        record::StoredBatch batch);
 

@@ -17,12 +17,12 @@ namespace moldau::broker {
 
 class JoiningReplicas {
  public:
-  // So many are due with each fetch.
+  // Up to this many partitions are examined with each fetch, without a pause.
   static constexpr std::size_t kFew = 1'000;
   static constexpr base::Duration kPauseForEach = std::chrono::microseconds(50);
 
   void add(const base::TopicIdPartition& id) { ids_.push_back(id); }
-  // All or none.
+  // Removes and returns all partitions, or none while the pause lasts.
   [[nodiscard]] std::vector<base::TopicIdPartition> take_due(base::Instant now) {
     if (ids_.size() > kFew && now < taken_at_ + kPauseForEach * std::ssize(ids_)) return {};
     taken_at_ = now;

@@ -1,4 +1,5 @@
-// A controller of Apache Kafka keeps other rules for offline replicas than ours. Pure; any loop.
+// Detects whether Apache Kafka runs any controller of the quorum. Such a controller has other rules
+// for offline replicas than Moldau's. Pure; any loop.
 #pragma once
 
 #include "metadata/image.h"

@@ -17,8 +17,8 @@ namespace moldau::broker {
 
 class Partition;
 
-// State that follows a partition, such as a coordinator or an index. It is called in the middle of
-// the partition's step, so it only takes note.
+// State that follows a partition, such as a coordinator or an index. Its methods are called in the
+// middle of the partition's step, so they may only note the event.
 class PartitionObserver {
  public:
   virtual ~PartitionObserver() = default;
@@ -45,22 +45,24 @@ class AppendPolicy {
 
   virtual ~AppendPolicy() = default;
 
-  // When false, a produce awaits prepare() once, in its turn, before admit().
+  // If this returns false, a produce awaits prepare() once, in the order of appends, before
+  // admit().
   [[nodiscard]] virtual bool prepared() const { return true; }
   virtual rt::Task<> prepare() { co_return; }
-  // Just before a client's batch is appended. It may change the batch's header.
+  // Accepts or rejects a client's batch just before it is appended. It may change the batch's
+  // header.
   [[nodiscard]] virtual std::expected<void, Rejection> admit(const Partition& /*partition*/,
                                                              record::Validated& /*validated*/,
                                                              base::Timestamp /*arrived*/) {
     return {};
   }
-  // Why clients may not write the partition; empty when they may.
+  // Returns why clients may not write the partition, or an empty string if they may.
   [[nodiscard]] virtual std::string why_closed(const Partition& /*partition*/) const { return {}; }
-  // Whether a producer may come with a transaction that it has begun in another cluster.
+  // Reports whether a producer may come with a transaction that it has begun in another cluster.
   [[nodiscard]] virtual bool may_get_foreign_transactions(const Partition& /*partition*/) const {
     return false;
   }
-  // When false, a transaction's marker is acknowledged and not written.
+  // If this returns false, a transaction's marker is acknowledged and not written.
   [[nodiscard]] virtual bool takes_markers(const Partition& /*partition*/) const { return true; }
   // Partition::Copies has appended batches with timestamps up to this one.
   virtual void copied(base::Timestamp /*latest*/) {}
@@ -68,29 +70,32 @@ class AppendPolicy {
 
 // What a feature that copies a log from another cluster knows of the log's truncations.
 struct CopyFacts {
-  bool is_copy = false;           // another log has the records that a truncation removes
-  base::Offset copied_from{0};    // the other log may lack the records below this offset
-  bool rewinding = false;         // the leader removes committed records on purpose
-  bool may_have_rewound = false;  // it may have done so earlier
+  bool is_copy = false;         // The source log has the records that a truncation removes.
+  base::Offset copied_from{0};  // The source log may lack the records below this offset.
+  // The leader is truncating committed records on purpose, to match the source.
+  bool rewinding = false;
+  bool may_have_rewound = false;  // The leader may have made such a truncation earlier.
 };
 
 class PartitionFeature {
  public:
   virtual ~PartitionFeature() = default;
 
-  // When the partition is made, and after each change of its settings.
+  // Is called when the partition is made, and after each change of its settings.
   virtual void configure(Partition& /*partition*/) {}
   virtual void adjust_log_options(const Partition& /*partition*/,
                                   storage::LogOptions& /*options*/) const {}
   virtual void add_copy_facts(const Partition& /*partition*/, CopyFacts& /*facts*/) const {}
-  // Whether records of a topic with these settings may have come from another cluster.
+  // Reports whether records of a topic with these settings may have come from another cluster.
   [[nodiscard]] virtual bool has_copied(const config::Values& /*topic*/) const { return false; }
 
-  // Whether a new partition of such a topic may begin with records. It is then opened at once.
+  // Reports whether a new partition of such a topic may begin with records, from files that were
+  // staged for it. Its log is then opened at once, and not at the first request.
   [[nodiscard]] virtual bool may_stage_logs(const config::TopicConfig& /*config*/) const {
     return false;
   }
-  // Before each log is opened: the data directory in which staged files wait for it, or null.
+  // Is called before each log is opened. Returns the data directory in which staged files wait for
+  // the log, or null.
   virtual rt::Task<storage::Result<storage::DataDirectory*>> find_staged_log(
       storage::LogSpec /*spec*/) {
     co_return nullptr;

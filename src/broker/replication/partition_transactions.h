@@ -1,5 +1,6 @@
-// A leader's part in transactions: which batch may open one, in which order a producer's batches
-// wait for their coordinator, and how long each is open. A member of its Partition.
+// PartitionTransactions is a leader's part in transactions: which batch may open one, in which
+// order a producer's batches wait for their coordinator, and how long each is open. It is a member
+// of its Partition.
 #pragma once
 
 #include <cstdint>
@@ -26,32 +27,38 @@ class PartitionTransactions {
   PartitionTransactions(const Partition& partition, rt::Loop& loop, rt::Signal& turn)
       : partition_(&partition), loop_(&loop), turn_(&turn) {}
 
-  // Whether the producer's batches continue a transaction that is open here.
+  // Reports whether the producer has an open transaction in this partition, with that epoch.
   [[nodiscard]] bool is_open(base::ProducerId producer, base::ProducerEpoch epoch) const;
-  // The guard to take before the coordinator is asked. Only when the log is prepared.
+  // Returns a guard, to be taken before the coordinator is asked to verify the transaction and
+  // passed with the append. A marker that comes in between voids it. The log must be prepared.
   [[nodiscard]] std::expected<std::uint64_t, wire::ErrorCode> begin_verification(
       const logstate::TxnOpening& opening);
-  // The oldest open transaction. Records carry the producer's times, so its age is by this node's
-  // clock; for one that began under another leader, from the first call on.
+  // The oldest open transaction, which holds the last stable offset back. Records carry the
+  // producer's times, so its age is by this node's clock. For a transaction that began under
+  // another leader, the age counts from the first call of stable_offset_holder().
   struct Holder {
     base::ProducerId producer_id;
     base::Duration age;
   };
   [[nodiscard]] std::optional<Holder> stable_offset_holder();
 
-  // A batch that waits for its coordinator holds no ticket, or all producers would wait with it.
-  // It keeps its order in a line of its producer, which the producer's later batches have to join.
+  // A batch that waits for its coordinator holds no append ticket, or all producers would wait with
+  // it. It keeps its order in a line: a queue for its producer, which the producer's later batches
+  // have to join.
   [[nodiscard]] bool has_line(base::ProducerId producer) const;
   [[nodiscard]] std::uint64_t join_line(base::ProducerId producer);
   rt::Task<> wait_in_line(base::ProducerId producer, std::uint64_t place);
   void leave_line(base::ProducerId producer);
 
   // --- For the partition's appends
+  // Reports whether the guard still allows the batch to open its transaction.
   [[nodiscard]] bool is_verified(const record::BatchHeader& header, std::uint64_t guard) const;
+  // Reports whether the log does not know the producer, and an earlier batch of it has failed its
+  // verification and will come again.
   [[nodiscard]] bool overtakes_unverified(const record::BatchHeader& header) const;
   void note_opened(base::ProducerId producer);
   void marker_appended(base::ProducerId producer, base::ProducerEpoch epoch);
-  // The append policy takes no markers.
+  // Replaces marker_appended() when the append policy lets no markers into the log.
   void marker_skipped(base::ProducerId producer, base::ProducerEpoch epoch);
   void role_changed();
 
@@ -63,7 +70,8 @@ class PartitionTransactions {
   struct State {
     logstate::Verifications verifications;
     std::map<base::ProducerId, Line> lines;
-    std::map<base::ProducerId, base::Instant> open_since;  // until its marker
+    // When each transaction was opened; its marker removes the entry.
+    std::map<base::ProducerId, base::Instant> open_since;
   };
   [[nodiscard]] State& state();
 

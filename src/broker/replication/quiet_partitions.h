@@ -22,11 +22,12 @@ class QuietSlice {
   QuietSlice(const QuietSlice&) = delete;
   QuietSlice& operator=(const QuietSlice&) = delete;
 
-  // `partition` is null when it has changed already.
+  // Watches the partition at that place of the session. With null, the place counts as changed at
+  // once.
   void watch(const SessionPlace& place, Partition* partition);
   [[nodiscard]] bool has_changed() const { return !changed_.empty(); }
   [[nodiscard]] std::vector<SessionPlace> take_changed();
-  // The event is set by the next change, unless stop_waiting() comes first.
+  // Makes the next change set the event, unless stop_waiting() comes first.
   void wait_with(rt::TimedEvent& event) { waiting_ = &event; }
   void stop_waiting(const rt::TimedEvent& event) {
     if (waiting_ == &event) waiting_ = nullptr;
@@ -48,7 +49,7 @@ class QuietSlice {
 
 class QuietPartitions {
  public:
-  // Valid while the caller holds `lease`.
+  // Returns the session's slice, which is valid while the caller holds `lease`.
   [[nodiscard]] QuietSlice& slice_of(const QuietLease& lease);
 
  private:

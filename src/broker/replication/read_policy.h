@@ -1,5 +1,6 @@
-// How a feature serves consumers whose position may come from another cluster, so that the log's
-// own epochs and end do not tell whether it is right. One for each loop, used only there.
+// ReadPolicy lets a feature serve consumers whose position may come from another cluster, so that
+// the log's own epochs and end do not show whether the position is valid. There is one for each
+// loop, used only there.
 #pragma once
 
 #include <expected>
@@ -14,15 +15,18 @@ class ReadPolicy {
  public:
   virtual ~ReadPolicy() = default;
 
-  // Such a client proves its copy by the epochs of this very log, and so bypasses the policy.
+  // Reports whether the client copies this very log. It checks its copy by the log's own epochs,
+  // and so bypasses the policy.
   [[nodiscard]] virtual bool copies_log(std::string_view client_id) const = 0;
-  // Where that epoch ends; nothing when the log tells it. Only when the log is prepared.
+  // Returns the end offset of the requested leader epoch, or nothing if the log's own epochs apply.
+  // The log must be prepared.
   [[nodiscard]] virtual std::expected<std::optional<base::Offset>, wire::ErrorCode> end_of_epoch(
       Partition& partition, base::LeaderEpoch requested) = 0;
-  // False when the log alone decides on the fetch, as it does on most.
+  // Reports whether the fetch has to go through read() below. Most fetches do not.
   [[nodiscard]] virtual bool decides(const Partition& partition,
                                      const replica::FetchPosition& position) const = 0;
-  // In the place of Partition::read(). An epoch that it has accepted is removed from the terms.
+  // Reads in place of Partition::read(). It removes from `terms` a last fetched epoch that it has
+  // accepted.
   virtual rt::Task<ReadOutcome> read(Partition* partition, ReadTerms* terms) = 0;
 };
 

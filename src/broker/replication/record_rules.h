@@ -1,7 +1,7 @@
-// What a feature demands of the content of the records that clients produce to one partition. A
-// judgement may need facts from another node. The batch then keeps its turn while they are fetched,
-// and is refused with a retriable error if they do not come. Calls come on the partition's loop,
-// except for BatchCheck::objection().
+// RecordRules are what a feature demands of the content of the records that clients produce to one
+// partition. A check may need facts from another node. The batch then keeps its place in the order
+// of appends while they are fetched, and is refused with a retriable error if they do not come.
+// Calls come on the partition's loop, except for BatchCheck::objection().
 #pragma once
 
 #include <cstddef>
@@ -18,31 +18,35 @@
 
 namespace moldau::broker {
 
-// For one batch. It owns all that objection() reads, since that may run on a worker.
+// The check of one batch. It owns all that objection() reads, since that may run on a worker.
 class BatchCheck : public record::RecordCheck {
  public:
-  // Before each validation. On a loop the check stops early if it is costly.
+  // Is called before each validation. With `on_loop`, the check stops early if it is costly.
   virtual void begin(bool on_loop) = 0;
-  // Whether it has stopped so. That validation does not count, and a worker has to repeat it.
+  // Reports whether the check has stopped early. That validation does not count, and a worker has
+  // to repeat it.
   [[nodiscard]] virtual bool needs_worker() const = 0;
-  // Whether objection() has met a record that it could not judge. The outcome of that validation
-  // does not count.
+  // Reports whether objection() has met a record that it could not judge. The outcome of that
+  // validation does not count.
   [[nodiscard]] virtual bool undecided() const = 0;
   // Fetches what was missing, so that the next validation gets further. The error says why not.
   virtual rt::Task<std::expected<void, std::string>> fetch_missing(base::Instant deadline) = 0;
 };
 
-// Idempotent producers whose batch was refused for now. A log takes any sequence number from a
-// producer that it does not know, so the next batch would overtake that one.
+// Remembers the idempotent producers whose batch got a retriable error because it could not be
+// checked. A log takes any sequence number from a producer that it does not know, so the producer's
+// next batch would overtake the refused one.
 class PostponedBatches {
  public:
   static constexpr std::size_t kProducersMax = 1000;
-  // The default of delivery.timeout.ms. A producer that gives up earlier takes a new epoch.
+  // An entry is kept for the default of delivery.timeout.ms. A producer that gives up earlier takes
+  // a new epoch.
   static constexpr std::chrono::seconds kKeptFor{120};
 
   void postpone(const record::BatchHeader& header, base::Instant now);
-  // The batch has got its judgement.
+  // To be called when the batch has been accepted or rejected for good.
   void settle(const record::BatchHeader& header);
+  // Reports whether an earlier batch of the same producer is still postponed.
   [[nodiscard]] bool overtakes(const record::BatchHeader& header, base::Instant now) const;
   [[nodiscard]] bool empty() const { return first_.empty(); }
 
@@ -59,9 +63,9 @@ class RecordRules {
  public:
   virtual ~RecordRules() = default;
 
-  // Null when the topic's settings demand nothing.
+  // Returns null when the topic's settings demand nothing.
   [[nodiscard]] virtual std::unique_ptr<BatchCheck> new_check() = 0;
-  // Whether a check reads all bytes of a record, which takes as long as unpacking them.
+  // Reports whether a check reads all bytes of a record, which takes as long as decompressing them.
   [[nodiscard]] virtual bool reads_all_bytes() const = 0;
 
   [[nodiscard]] PostponedBatches& postponed() { return postponed_; }

@@ -31,21 +31,23 @@ class RemoteLog : public PartitionObserver {
    public:
     struct Facts {
       replica::PartitionState state;
-      bool sole = false;             // it has no other replica
-      bool leads_with_loss = false;  // no other replica can have what it has lost
+      bool sole = false;             // The partition has no other replica.
+      bool leads_with_loss = false;  // See ReplicaRepair::leads_with_loss().
       std::shared_ptr<const config::TopicConfig> config;
     };
     [[nodiscard]] virtual Facts facts() const = 0;
-    // Wakes the reads that wait.
+    // Wakes the reads that wait for a download.
     virtual void download_ended() = 0;
-    // The store has a later leader epoch than the metadata, and only elections raise that.
+    // Makes the replica give up its role and be elected again. That is needed when the store has a
+    // later leader epoch than the metadata, since only elections raise the epoch.
     virtual void ask_for_election() = 0;
 
    protected:
     ~Owner() = default;
   };
 
-  // False once the partition has stopped, or the topic's tier is off and only deletions are left.
+  // Returns false once the partition has stopped, or the topic's tier is off and only deletions are
+  // left.
   [[nodiscard]] virtual bool is_tiered() const = 0;
 
   struct Extent {
@@ -60,26 +62,29 @@ class RemoteLog : public PartitionObserver {
   // --- Before the replica leads: the store may have records that its log lacks
   enum class Check : std::uint8_t { kNone, kTry, kMust };
   enum class Verdict : std::uint8_t { kMayLead, kNotYet, kNeedsElection };
-  // For a registration that names this replica as the leader.
+  // Returns the check that is due for a registration that names this replica as the leader.
   [[nodiscard]] virtual Check check_for(const metadata::Partition& registration) const = 0;
-  // It may change the log, which must take no appends meanwhile.
+  // Compares the log with the store. It may change the log, which must take no appends meanwhile.
   virtual rt::Task<Verdict> check_before_leading(base::LeaderEpoch epoch, Check check) = 0;
-  // Whatever uses the store at present ends soon.
+  // Makes the operations on the store that are under way end soon.
   virtual void interrupt() = 0;
 
-  // Before a leader truncates committed records. False when the store keeps some from `end` on.
+  // Is called before a leader truncates committed records. Returns false if the store still has
+  // records from `end` on.
   virtual rt::Task<bool> truncate(base::Offset end) = 0;
-  // Damage has taken records from the local log.
+  // Is called when damage has taken records from the local log.
   virtual void log_damaged() = 0;
 
   // --- As a follower
+  // Passes on the high watermark of the leader's Fetch response.
   virtual void leader_has(base::Offset high_watermark) = 0;
-  // Where an empty log can begin, at or above the leader's local start.
+  // Returns a seed: the state with which an empty log can begin, at or above the leader's local log
+  // start.
   virtual rt::Task<std::expected<storage::Seed, std::string>> seed_from(
       base::Offset leader_local_start) = 0;
-  // Drops all local records.
+  // Drops all local records, and begins the log at the seed.
   virtual rt::Task<storage::Result<void>> begin_at(const storage::Seed* seed) = 0;
-  // A begin_at() was cut short, so the local log must be emptied.
+  // Reports whether a begin_at() was interrupted, so that the local log must be emptied.
   [[nodiscard]] virtual bool is_half_seeded() const = 0;
 };
 
@@ -87,16 +92,18 @@ class RemoteStorage : public PartitionFeature {
  public:
   explicit RemoteStorage(bool enabled) : enabled_(enabled) {}
 
-  // remote.log.storage.system.enable of this broker. Not virtual, because Fetch asks.
+  // Returns this broker's remote.log.storage.system.enable. Not virtual, because each Fetch asks.
   [[nodiscard]] bool enabled() const { return enabled_; }
-  // Asked when the log is open, and after each change of its settings until the result is not null.
+  // Returns the partition's remote log, or null if it needs none. It is called when the log is
+  // open, and after each change of the settings until the result is not null.
   [[nodiscard]] virtual std::unique_ptr<RemoteLog> open(Partition& partition,
                                                         RemoteLog::Owner& owner) = 0;
-  // How long a fetch may wait for a download, whatever its own wait is.
+  // Returns how long a fetch may wait for a download, whatever its own maximum wait is.
   [[nodiscard]] virtual base::Duration fetch_wait() const = 0;
-  // The tier is on, and has not shown since the broker's start whether its disks have gone back.
+  // Reports whether tiered storage is on and has not yet checked, since the broker's start, whether
+  // the broker's disks are an older copy.
   [[nodiscard]] virtual bool awaits_comparison() const = 0;
-  // After the partitions have stopped.
+  // Must be awaited after the partitions have stopped.
   virtual rt::Task<> stop() = 0;
 
  private:

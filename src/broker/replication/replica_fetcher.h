@@ -30,29 +30,30 @@ class ReplicaFetcher {
  public:
   ReplicaFetcher(ReplicaManager& replicas, base::BrokerId leader);
 
-  // The partition follows this leader in its current leader epoch, until remove().
+  // Makes the partition follow this leader in its current leader epoch, until remove().
   void add(Partition& partition);
   void remove(const base::TopicIdPartition& id);
-  // The next fetch names the partition, although its log end has not moved.
+  // Makes the next fetch name the partition, although its log end has not moved.
   void tell_leader(const base::TopicIdPartition& id);
-  // After all partitions were removed.
+  // Must be awaited after all partitions were removed.
   rt::Task<> stop();
-  // How often a partition was looked at for a request or a response.
+  // Returns how often a partition was examined for a request or a response.
   [[nodiscard]] std::uint64_t looks() const { return looks_; }
 
  private:
   struct Followed {
     Partition* partition = nullptr;
-    std::uint64_t serial = 0;  // another one after each add()
-    bool ready = false;        // it may be fetched
+    std::uint64_t serial = 0;  // Differs after each add() of the partition.
+    bool ready = false;        // The partition may be fetched.
     bool in_session = false;
-    bool moving_start = false;
-    bool claims = false;              // its fetches show its log (replica/log_claim.h)
-    bool gets_large_batches = false;  // its fetches tell where its file ends (aligned_records.h)
+    bool moving_start = false;  // follow_log_start() is running.
+    bool claims = false;        // Its fetches carry a summary of its log (replica/log_claim.h).
+    // Its fetches say where its file ends (aligned_records.h).
+    bool gets_large_batches = false;
     base::Offset leader_start{0};
-    std::optional<base::Backoff> backoff;  // from an error until the next success
+    std::optional<base::Backoff> backoff;  // Is set from an error until the next success.
   };
-  // Names a partition across a wait, during which it may leave and come again.
+  // Identifies a partition across a wait, during which it may be removed and added again.
   struct Ticket {
     base::TopicIdPartition id;
     std::uint64_t serial = 0;
@@ -77,14 +78,15 @@ class ReplicaFetcher {
 
   // replica_fetcher_partitions.cc: what a response means for a partition.
   rt::Task<> take_response(wire::FetchResponse response);
-  // True when records were appended.
+  // Returns true when records were appended.
   bool take_partition(Followed& followed, const PartitionData& data);
   bool append(Followed& followed, const base::ByteChain& records);
   void take_error(Followed& followed, wire::ErrorCode error);
   void retry_later(Followed& followed, std::string_view error);
   // Lets the partition join the session once its log is loaded and durable, not before `delay`.
   rt::Task<> make_ready(Ticket ticket, base::Duration delay);
-  // False when the partition has left, or comes to make_ready() again.
+  // Compares the log's last epoch with the leader (reused_epoch.h). Returns false when the
+  // partition has left, or will come to make_ready() again.
   rt::Task<bool> rule_out_reused_epoch(Ticket ticket);
   rt::Task<> truncate(Ticket ticket, Truncation truncation,
                       base::ReusedVector<record::StoredBatch> then_append);
@@ -99,18 +101,20 @@ class ReplicaFetcher {
   std::map<base::TopicIdPartition, Followed> followed_;
   std::uint64_t serial_ = 0;
   std::uint64_t looks_ = 0;
-  // What the next request has to tell the leader.
+  // The partitions that the next request has to name.
   std::set<base::TopicIdPartition, std::less<>, base::ReusedAllocator<base::TopicIdPartition>>
       changed_;
   std::set<base::TopicIdPartition> forgotten_;
-  std::set<base::TopicIdPartition> without_space_;  // the leader is told when that ends
+  // The partitions that lack disk space. The leader is informed when that ends.
+  std::set<base::TopicIdPartition> without_space_;
   std::size_t in_session_ = 0;
   std::int32_t session_id_ = 0;
   std::int32_t session_epoch_ = 0;
   base::BrokerEpoch broker_epoch_{-1};
   std::unique_ptr<PeerChannel> peer_;
-  std::shared_ptr<client::Channel> channel_;  // the connection of peer_ that has the session
-  bool polling_ = false;  // the leader may be waiting for records, and nothing hurries it
+  std::shared_ptr<client::Channel> channel_;  // The connection of `peer_` that has the session.
+  // The leader may be holding a fetch until records come, and nothing has asked it to respond.
+  bool polling_ = false;
   rt::Signal paused_;
   rt::Semaphore comparing_;
   PacedLog connection_log_;

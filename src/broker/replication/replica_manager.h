@@ -35,7 +35,8 @@ namespace moldau::broker {
 // The registered brokers whose fetches have reached a loop since FollowerMonitor's last round.
 struct FetchContacts {
   replica::BrokerSet heard;
-  replica::BrokerSet probing;  // they asked for a call back
+  // The brokers that asked this one to send them a fetch, as a test of the path.
+  replica::BrokerSet probing;
 };
 
 class ReplicaManager {
@@ -46,10 +47,10 @@ class ReplicaManager {
   [[nodiscard]] rt::Loop& loop() const { return *loop_; }
   [[nodiscard]] ReplicationServices& node() const { return *node_; }
   [[nodiscard]] base::BrokerId node_id() const { return node_->node_id(); }
-  // Any loop.
+  // Returns the current metadata. It may be called on any loop.
   [[nodiscard]] ImagePtr image() const;
-  // From now on the loop keeps a copy of the image. To be called after each change of the metadata:
-  // an idle loop would keep an old image in memory.
+  // Makes the loop keep its own copy of the image. Call it after each change of the metadata: an
+  // idle loop would keep an old image in memory.
   void follow_images();
   [[nodiscard]] base::Duration replica_lag_time_max() const;
   [[nodiscard]] PartitionHost& partitions() { return partitions_; }
@@ -60,22 +61,22 @@ class ReplicaManager {
   [[nodiscard]] FollowerReads& follower_reads() { return follower_reads_; }
   [[nodiscard]] ReplicaFetchers& fetchers() { return fetchers_; }
   [[nodiscard]] BrokerChannels& brokers() { return brokers_; }
-  // For the memory of a HoleFiller.
+  // A HoleFiller holds this while it buffers many bytes, so that only one of the loop does.
   [[nodiscard]] rt::Semaphore& filling_turn() { return filling_turn_; }
-  // Whether consumers are sent to a replica in their rack (replica.selector.class).
+  // Reports whether consumers are sent to a replica in their rack (replica.selector.class).
   [[nodiscard]] bool serves_from_followers() const { return serves_from_followers_; }
-  // stop() waits for the task.
+  // Runs the task in the background. stop() waits for it.
   void spawn(rt::Task<> task) { background_.spawn(std::move(task)); }
-  // Of all partitions of the loop, also of those that are gone.
+  // Returns the counters of all partitions of the loop, also of those that are gone.
   [[nodiscard]] Traffic& traffic() { return *traffic_; }
   [[nodiscard]] record::CodecContexts& codec_contexts() { return codec_contexts_; }
-  // For record::ValidateOptions: follows the memory limit.
+  // Returns the value for record::ValidateOptions::held_bytes_max, which follows the memory limit.
   [[nodiscard]] std::size_t held_bytes_max() const { return held_bytes_max_; }
-  // For what a batch has grown by in its validation, while it waits for its turn. Empty without
-  // room.
+  // Reserves memory for the bytes by which a batch has grown in its validation, while it waits to
+  // be appended. The result is empty if there is no room.
   [[nodiscard]] Allowance::Charge charge_growth(std::size_t bytes);
 
-  // Before the first partition comes.
+  // Must be called before the first partition is made.
   void add_feature(std::unique_ptr<PartitionFeature> feature) {
     features_.push_back(std::move(feature));
   }
@@ -83,44 +84,47 @@ class ReplicaManager {
     return features_;
   }
   [[nodiscard]] AppendPolicy& default_append_policy() { return default_append_policy_; }
-  // One of the features owns it, and sets it before the first request comes.
+  // One of the features owns the policy, and sets it before the first request comes.
   void set_read_policy(ReadPolicy& policy) { read_policy_ = &policy; }
   [[nodiscard]] ReadPolicy& read_policy() const {
     ASSERT(read_policy_ != nullptr);
     return *read_policy_;
   }
 
-  // One of the features; null in a node that is built without tiered storage.
+  // Returns the feature of tiered storage, or null in a node that is built without it.
   [[nodiscard]] RemoteStorage* remote_storage() const { return remote_storage_; }
   void set_remote_storage(RemoteStorage& storage) { remote_storage_ = &storage; }
 
-  // The loop's logs. Valid once storage is open.
+  // Returns the loop's logs. Storage must be open.
   [[nodiscard]] storage::LogStore& log_store() const;
   [[nodiscard]] storage::LogOptions log_options(const config::TopicConfig& config) const;
-  // `is_new`: the replica came to this broker since its start.
+  // Opens or creates a replica's log. `is_new` says that the replica came to this broker since its
+  // start.
   rt::Task<storage::Result<storage::Log*>> open_log(base::TopicName topic,
                                                     base::TopicIdPartition id, bool is_new,
                                                     storage::LogOptions options,
                                                     storage::LogListener* listener);
 
-  // Where the replica shall be made, should it come to this loop. Wishes end with the process.
+  // Chooses the data directory for a replica that may later come to this loop. The choice is not
+  // stored, and ends with the process.
   void wish_directory(base::TopicPartition partition, const storage::DataDirectory& directory);
 
-  // Removes the files that topics left whose deletion a crash has cut short, and sets those aside
-  // of partitions that the image does not give to this broker. Before any log is opened, once, with
-  // an image that is caught up, on the first loop. It then starts sweep_aside_files().
+  // clear_strays() removes the files of topics whose deletion a crash has interrupted, and sets
+  // aside those of partitions that the image does not give to this broker. Call it once, on the
+  // first loop, before any log is opened and with an image that is caught up. It then starts
+  // sweep_aside_files().
   using DeletedTopics = std::map<base::TopicName, std::vector<base::TopicId>>;
   rt::Task<> clear_strays(DeletedTopics deleted);
 
-  // Sends the request to the controller and brings the answer to the partition.
+  // Sends AlterPartition to the controller, and brings the response to the partition.
   void alter_partition(const base::TopicIdPartition& id, const replica::AlterPartition& change) {
     alter_partitions_.send(id, change);
   }
-  // Whether the controller takes this broker's replica of the partition for offline.
+  // Reports whether the controller regards this broker's replica of the partition as offline.
   [[nodiscard]] bool is_offline(const metadata::Partition& partition) const;
-  // Whether the controller counts on this broker's replica to have all committed records.
+  // Reports whether the controller counts on this broker's replica to have all committed records.
   [[nodiscard]] bool may_be_elected(const base::TopicIdPartition& id) const;
-  // The controller shall know that the replica lies there.
+  // Reports to the controller that the replica lies in that directory.
   void tell_directory(const base::TopicIdPartition& id, const base::DirectoryId& directory);
 
   // Responds to everything that waits for a partition.

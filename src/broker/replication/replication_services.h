@@ -24,7 +24,7 @@ using ImagePtr = std::shared_ptr<const metadata::Image>;
 
 class ReplicationServices {
  public:
-  // Any loop.
+  // The following may be called on any loop.
   [[nodiscard]] virtual const config::BrokerConfig& config() const = 0;
   [[nodiscard]] virtual rt::Loops loops() const = 0;
   [[nodiscard]] virtual const rt::PublishedToLoops<metadata::Image>& images() const = 0;
@@ -32,15 +32,15 @@ class ReplicationServices {
   [[nodiscard]] virtual ReplicationThrottles& throttles() = 0;
   [[nodiscard]] virtual const PeerSecurity& peer_security() const = 0;
   [[nodiscard]] virtual objects::Stores& object_stores() = 0;
-  // Once storage is open.
+  // May be called once storage is open.
   [[nodiscard]] virtual storage::Storage& storage() const = 0;
   [[nodiscard]] rt::Loop& loop0() const { return *loops().front(); }
   [[nodiscard]] base::BrokerId node_id() const { return config().node_id; }
 
-  // Loop 0, once the broker has registered.
+  // The following may be called on loop 0 only, once the broker has registered.
   [[nodiscard]] virtual base::BrokerEpoch broker_epoch() const = 0;
   [[nodiscard]] virtual ControllerChannel& alter_partition_channel() = 0;
-  // The controller shall know that the replica lies in that directory.
+  // Reports to the controller that the replica lies in that directory.
   virtual void assign_directory(const base::TopicIdPartition& id,
                                 const base::DirectoryId& directory) = 0;
 

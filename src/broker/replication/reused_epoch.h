@@ -1,7 +1,8 @@
-// A quorum that was restored from a backup gives out leader epochs again, so two replicas can have
-// different records at the same epoch and offset. A fetch compares only those numbers. But a broker
-// of the other history comes back only with a leap of its partitions' epochs, so a follower
-// compares batches with its leader before it fetches across such a leap. The partition's loop.
+// A controller quorum that was restored from a backup gives out leader epochs again, so two
+// replicas can have different records at the same epoch and offset. A fetch compares only those
+// numbers. But when a broker from before the restore returns, the controller raises its partitions'
+// epochs by a large leap, so a follower compares batches with its leader before it fetches across
+// such a leap. Used on the partition's loop.
 #pragma once
 
 #include <cstdint>
@@ -14,18 +15,21 @@ namespace moldau::broker {
 class Partition;
 class ReplicaManager;
 
-// Of a follower whose log is prepared. A tiered log is compared with its store instead.
+// Reports whether a follower has to call compare_last_epoch() before it fetches. Its log must be
+// prepared. It is false for a tiered log, which is compared with its store instead.
 [[nodiscard]] bool may_end_in_reused_epoch(const ReplicaManager& replicas, Partition& partition);
-// `last`: of the follower's last record.
+// Reports whether `last`, the epoch of the follower's last record, may have been given out twice.
+// `current` is the present leader epoch.
 [[nodiscard]] bool may_be_reused(base::LeaderEpoch last, base::LeaderEpoch current, bool in_sync);
 
 struct EpochComparison {
   enum class Kind : std::uint8_t { kNoDifference, kDifferent, kAskAgain };
   Kind kind = Kind::kNoDifference;
-  base::Offset epoch_start{0};  // in the follower's log
+  base::Offset epoch_start{0};  // Where the compared epoch starts in the follower's log.
 };
 
-// Of the epoch of the follower's last record. It leaves to the fetch what the numbers show.
+// Compares the follower's batches of the epoch of its last record with the leader's. A divergence
+// that epochs and offsets show is left to the fetch, and yields kNoDifference.
 [[nodiscard]] rt::Task<EpochComparison> compare_last_epoch(ReplicaManager* replicas,
                                                            Partition* partition,
                                                            base::BrokerId leader);

@@ -16,8 +16,8 @@ namespace moldau::broker {
 
 class ReplicationThrottle {
  public:
-  // A new rate also forgives the debt of the old one: an operator who lifts a throttle expects the
-  // move to speed up at once.
+  // Sets the rate. A new rate also cancels the wait that the old one has imposed: an operator who
+  // lifts a throttle expects the move to speed up at once.
   void set_rate(std::int64_t bytes_a_second) {
     if (rate_.exchange(bytes_a_second, std::memory_order_relaxed) == bytes_a_second) return;
     free_at_.store(0, std::memory_order_relaxed);
@@ -31,6 +31,7 @@ class ReplicationThrottle {
     return base::Instant{base::Duration(free_at_.load(std::memory_order_relaxed))};
   }
 
+  // Counts bytes that have moved, and postpones free_at() by their time at the present rate.
   void charge(std::size_t bytes, base::Instant now) {
     const std::int64_t rate = rate_.load(std::memory_order_relaxed);
     if (rate == kNoLimit) return;
@@ -57,8 +58,10 @@ class ReplicationThrottle {
 struct ReplicationThrottles {
   ReplicationThrottle leader;
   ReplicationThrottle follower;
-  ReplicationThrottle new_replicas;     // moldau.balance.rate; it holds while `balancing` is set
-  std::atomic<bool> balancing = false;  // as the active controller has said last
+  // Limits replicas that are being added to moldau.balance.rate, while `balancing` is set.
+  ReplicationThrottle new_replicas;
+  // Whether the balancer is moving replicas, as the active controller has last reported.
+  std::atomic<bool> balancing = false;
   ReplicationThrottle tier_copy;
   ReplicationThrottle tier_fetch;
 };

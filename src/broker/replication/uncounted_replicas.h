@@ -9,8 +9,9 @@
 
 namespace moldau::broker {
 
-// How many replicas do not raise the effective min.insync.replicas. Controllers count all replicas,
-// and rely on no record being committed without an eligible replica. So all count while one exists.
+// Returns how many replicas do not raise the effective min.insync.replicas. Controllers count all
+// replicas, and rely on no record being committed without a replica of the ELR. So the result is 0
+// while the ELR has a member.
 [[nodiscard]] inline std::int32_t uncounted_replicas(const metadata::Partition& partition) {
   if (!partition.eligible_leader_replicas.empty()) return 0;
   std::int32_t adding = 0;
