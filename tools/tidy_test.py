@@ -9,6 +9,7 @@ import importlib.util
 import pathlib
 import sys
 import tempfile
+from unittest import mock
 
 sys.dont_write_bytecode = True
 HERE = pathlib.Path(__file__).resolve().parent
@@ -364,7 +365,38 @@ def with_promises(rows, listed, path, text):
     return change
 
 
+METHOD = "void A::f() {}\n"
+# name: (whether it is reported; files with a method of A; its exception; one more path; its text)
+SPREADS = {
+    "class in four files": (False, 3, None, "src/core/z.cc", METHOD + "void A::g() {}\n"),
+    "class in five files": (True, 4, None, "src/core/z.cc", METHOD),
+    "fifth file with a constructor": (True, 4, None, "src/core/z.cc", "A::A(int a) : a_(a) {}\n"),
+    "fifth file with an operator": (True, 4, None, "src/core/z.cc", "A& A::operator=(A&&) {}\n"),
+    "fifth file with a long type": (True, 4, None, "src/core/z.cc", "b::C<D::E, F*> A::f() {}\n"),
+    "fifth file only calls": (False, 4, None, "src/core/z.cc",
+                              "int a = A::f();\nA::B g() {\n  return A::f();\n}\n// A::f()\n"),
+    "fifth file has a nested class": (False, 4, None, "src/core/z.cc", "void A::B::f() {}\n"),
+    "fifth file is a test": (False, 4, None, "src/core/z_test.cc", METHOD),
+    "namesake in another module": (False, 4, None, "src/base/z.cc", METHOD),
+    "class within its exception": (False, 5, 6, "src/core/z.cc", METHOD),
+    "class beyond its exception": (True, 6, 6, "src/core/z.cc", METHOD),
+    "class below its exception": (True, 4, 6, "src/core/z.cc", METHOD),
+}
+
+
+def spread_findings(files, exception, path, text):
+    def change(root):
+        for number in range(files):
+            write(root, f"src/core/part{number}.cc", METHOD)
+        write(root, path, text)
+
+    with mock.patch.dict(tidy.spread.EXCEPTIONS, {("core", "A"): exception} if exception else {}):
+        return findings(change)
+
+
 def run():
+    for name, (is_reported, *case) in SPREADS.items():
+        yield name, "class-spread" if is_reported else None, spread_findings(*case)
     for name, (is_reported, *case) in PROMISES.items():
         yield name, "promise" if is_reported else None, findings(with_promises(*case))
     yield "clean tree", None, findings(lambda root: None)
