@@ -46,7 +46,7 @@ TEST_F(DamagedReplica, DoesNotRejoinByAFetchFromBeforeItWithdrew) {
   static_cast<void>(cluster_.bytes(3, "t"));
   ASSERT_TRUE(cluster_.eventually([&] { return cluster_.isr(1, "t").size() == 2; }));
   produce(1, 1);
-  ASSERT_TRUE(cluster_.partition(3, "t")->withdrawn());
+  ASSERT_TRUE(cluster_.partition(3, "t")->recovery().repair.withdrawn());
   EXPECT_EQ(cluster_.partition(1, "t")->replica()->maximal_isr().size(), 2U);
   expect_third_in_sync();
 }

@@ -335,7 +335,8 @@ TEST_F(OlderCopy, AFollowerWithDamageKeepsWhatLiesBehindIt) {
   ASSERT_TRUE(cluster_.eventually([&] { return cluster_.serves(2); }));
   spoil(2, damaged_upto);  // The start would have mended it from the journal.
   static_cast<void>(cluster_.bytes(2, "t"));
-  ASSERT_TRUE(cluster_.eventually([&] { return cluster_.partition(2, "t")->withdrawn(); }));
+  ASSERT_TRUE(cluster_.eventually(
+      [&] { return cluster_.partition(2, "t")->recovery().repair.withdrawn(); }));
   cluster_.world.heal(cluster_.machine(1), cluster_.machine(2));
   await_isr(2, {1, 2});
   for (const int id : {1, 2}) EXPECT_TRUE(cluster_.bytes(id, "t").ends_with(intact)) << id;

@@ -54,7 +54,7 @@ void check_replica_health(const Partition& partition, Health& health) {
   } else if (log != nullptr && log->failure() != nullptr) {
     add(HealthKind::kPartitionReadOnly, log->failure()->message);
   }
-  if (partition.handed_over()) add(HealthKind::kUnreachable, {});
+  if (partition.as_leader().handed_over()) add(HealthKind::kUnreachable, {});
   const auto* coordinator = partition.attached<CoordinatorRuntime>();
   if (coordinator != nullptr && !coordinator->load_error().empty()) {
     add(HealthKind::kCoordinatorFailed, coordinator->load_error());

@@ -378,7 +378,7 @@ rt::Task<std::vector<links::PartitionReport>> LoopLinks::report(std::vector<base
           producers, promotion_known_to_all(*image, *partition->log()),
           links::offset_at(topic.stored().history.forked_at, index_of(led)));
       if (producer != base::kNoProducerId) tell_producer(told, *partition->log(), producer);
-      const replica::MissingStart missing = partition->missing_start();
+      const replica::MissingStart missing = partition->recovery().keeper.missing_start();
       told.damaged = partition->log()->is_damaged() || missing.from < missing.upto;
       told.commits_end = producers.commits_end();
       if (topic.state() == config::LinkState::kSealing) tell_tail(topic, *partition, told);
