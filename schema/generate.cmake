@@ -9,6 +9,7 @@ set(wire_dir ${PROJECT_BINARY_DIR}/generated/wire)
 # ccache spells an include path differently while it does not exist, and would then miss.
 file(MAKE_DIRECTORY ${wire_dir})
 file(GLOB_RECURSE schemas CONFIGURE_DEPENDS ${schema_dir}/*.schema)
+file(GLOB tag_files CONFIGURE_DEPENDS ${schema_dir}/own/tags/*.tags)
 file(GLOB generator CONFIGURE_DEPENDS ${schema_dir}/generate.py ${schema_dir}/generator/*.py)
 
 set(WIRE_SOURCES ${wire_dir}/registry_table.cc ${wire_dir}/metadata_record.cc)
@@ -20,10 +21,15 @@ foreach(schema IN LISTS schemas)
   list(APPEND WIRE_HEADERS ${wire_dir}/${stem}.h)
   list(APPEND wire_test_headers ${wire_dir}/fields/${stem}.h)
 endforeach()
+list(APPEND WIRE_SOURCES ${wire_dir}/tag_codecs.cc ${wire_dir}/tag_table.cc)
+foreach(tag_file IN LISTS tag_files)
+  cmake_path(GET tag_file STEM subject)
+  list(APPEND WIRE_HEADERS ${wire_dir}/${subject}_tags.h)
+endforeach()
 add_custom_command(
   OUTPUT ${WIRE_SOURCES} ${WIRE_HEADERS} ${wire_test_headers}
   COMMAND ${Python3_EXECUTABLE} ${schema_dir}/generate.py --schemas ${schema_dir}
           --out ${PROJECT_BINARY_DIR}/generated
-  DEPENDS ${schemas} ${generator}
+  DEPENDS ${schemas} ${tag_files} ${generator}
   COMMENT "Generating the wire codecs"
   VERBATIM)

@@ -10,9 +10,11 @@ sys.dont_write_bytecode = True
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
 
-from generator import codec, header  # noqa: E402
+from generator import codec, header, tag_codec, tag_docs, tag_header  # noqa: E402
 from generator.model import SchemaError  # noqa: E402
 from generator.parse import Parser, parse_all, snake  # noqa: E402
+from generator.tag_model import TagFile  # noqa: E402
+from generator.tag_parse import parse_tags  # noqa: E402
 
 HEAD = "request Probe key 1 versions 2-9 flexible 5+ on broker\n\n"
 
@@ -163,6 +165,78 @@ class OutputTest(unittest.TestCase):
     def test_the_repositorys_schemas_are_well_formed(self):
         messages = parse_all(HERE)
         self.assertGreater(len(messages), 270)
+
+
+TAG = "# It probes.\ntag Probe 19000 since 0.1.0\nin Fetch\n"
+
+
+def tags(*texts: str) -> list[TagFile]:
+    with tempfile.TemporaryDirectory() as folder:
+        for index, text in enumerate(texts):
+            (Path(folder) / f"s{index}.tags").write_text(text, encoding="utf-8")
+        return parse_tags(Path(folder))
+
+
+class TagTest(unittest.TestCase):
+    def refused(self, rule: str, *texts: str) -> None:
+        with self.assertRaisesRegex(SchemaError, rule):
+            tags(*texts)
+
+    def test_numbers_and_names_are_unique_across_files(self) -> None:
+        one = TAG + "body empty\n"
+        self.refused("s1.tags:2: the number 19000 is already used at s0.tags:2", one,
+                     one.replace("Probe", "Other"))
+        self.refused("name Probe is already used", one, one.replace("19000", "19001"))
+        self.refused("struct A is already used", TAG + "body A\n  a: int8\nbody A\n  a: int8\n")
+
+    def test_a_tag_is_complete(self) -> None:
+        self.refused("needs a description", TAG)
+        self.refused("needs a description", TAG.removeprefix("# It probes.\n") + "body empty\n")
+        self.refused("number must be", TAG.replace("19000", "7") + "body empty\n")
+
+    def test_bodies_that_could_not_be_decoded(self) -> None:
+        for rule, body in [
+            ("needs fields", "A"),
+            ("needs fields", "A\n  a: [B]"),
+            ("needs a struct", "text\n  a: int8"),
+            ("needs a struct", "A\n  a: int8\n    b: int8"),
+            ("unknown type", "A\n  a: float64"),
+            ("no default", "A\n  a: int8 = 300"),
+            ("must be the last", "A\n  a: bytes\n  b: int8"),
+            ("must be the last", "A\n  a: int8 trailing\n  b: int8"),
+            ("fixed size", "A\n  a: [string] rest"),
+            ("only required", "A\n  a: [B]\n    b: bytes"),
+            ("no earlier tag", "as A"),
+        ]:
+            with self.subTest(body):
+                self.refused(rule, f"{TAG}body {body}\n")
+
+    def test_the_generator_counts_the_bytes(self) -> None:
+        text = tag_codec.write(tags(TAG + "body A exact\n  a: uuid\n  b: bool trailing = true\n"
+                                    "body B\n  a: [C] rest\n    b: broker_id\n    c: offset\n"))
+        self.assertIn("write(kProbeTag, body, 17)", text)
+        self.assertIn("read<A>(tags, kProbeTag, tag_codec::Fit::kExact)", text)
+        self.assertIn("if (in.remaining() >= 1) get(in, body.b);", text)
+        self.assertIn("get_rest(in, body.a, 12);", text)
+
+    def test_a_shared_body_takes_the_number_and_is_fuzzed_for_each_tag(self) -> None:
+        files = tags(TAG + "body A\n  a: int8\n\n# More.\ntag B 19001 since 0.2.0\nin Vote\n"
+                     "body as A\n")
+        self.assertIn("a_in(const UnknownTags& tags, std::uint32_t tag);",
+                      tag_header.write(files[0]))
+        for constant in ("kProbeTag", "kBTag"):
+            self.assertIn(f"a_in(tags, {constant})", tag_codec.write_table(files))
+
+    def test_the_table_replaces_only_its_region(self) -> None:
+        files = tags(TAG + "body request empty\nbody response A\n  # Why.\n  a: offset\n")
+        page = tag_docs.update(f"above\n{tag_docs.BEGIN}stale\n{tag_docs.END}below\n", files)
+        self.assertIn("| 19000 | `Probe` | Fetch | It probes.<br>*Request:* empty<br>*Response:*"
+                      "<br>`a` (i64) Why. | 0.1.0 |", page)
+        self.assertRegex(page, "(?s)^above.*below$")
+        self.assertNotIn("stale", page)
+        self.assertEqual(tag_docs.update(page, files), page)
+        with self.assertRaises(SchemaError):
+            tag_docs.update("no markers", files)
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 #include "client/topic_fork.h"
 #include "node/cluster_test.h"
 #include "sim_runtime/file_system.h"
+#include "wire/admin_tags.h"
 #include "wire/alter_partition_reassignments_request.h"
 #include "wire/alter_partition_reassignments_response.h"
 #include "wire/balance_status.h"
@@ -54,7 +55,7 @@ class Balancing : public ::testing::Test {
   }
   wire::BalanceStatus status() {
     wire::DescribeLogDirsRequest request;
-    request.unknown_tags.push_back({.tag = kHealthTag, .bytes = {}});
+    request.unknown_tags.push_back({.tag = wire::kHealthTag, .bytes = {}});
     const auto response = cluster.ask<wire::DescribeLogDirsResponse>(1, request);
     return wire::balance_status_in(response.unknown_tags).value_or(wire::BalanceStatus());
   }

@@ -15,8 +15,8 @@
 #include "wire/describe_cluster_response.h"
 #include "wire/envelope_request.h"
 #include "wire/envelope_response.h"
-#include "wire/forward_id.h"
 #include "wire/frame.h"
+#include "wire/membership_tags.h"
 
 namespace moldau::broker {
 namespace {

@@ -91,7 +91,7 @@ TokenChores token_chores(const ApiContext& shard, const LinkedEdge* edge) {
         if (home.has_lost(user.name, *login, token.issue_timestamp))
           chores.revoke[id] = token.owner;
       } else if (const auto place = home.place_of(user.name)) {
-        chores.bind[id].push_back(wire::plain_token_tag(tag, *place));
+        chores.bind[id].push_back(wire::plain_login_tag(tag, *place));
       }
     }
   }

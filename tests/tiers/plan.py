@@ -49,7 +49,9 @@ def tidy():
     """layers, lengths, bans, promises, formatting, keys, presets; the tests of these tools"""
     for name, *command in (["tidy", "tools/tidy"], ["format", "tools/format.sh", "--check"],
                            ["config_keys", "tools/config_keys.py"],
-                           ["config_docs", "tools/config_docs.py", "--check"]):
+                           ["config_docs", "tools/config_docs.py", "--check"],
+                           ["tag_docs", "schema/generate.py", "--schemas", "schema", "--docs",
+                            "docs/formats.md", "--check"]):
         yield Job("tidy", name, command, Level.QUICK, tools("check"))
     for path in ("tests/tiers/runner_test.py", "tools/setup_test.sh", "tools/build_test.py",
                  "tools/tidy_test.py", "tools/command_docs_test.py",

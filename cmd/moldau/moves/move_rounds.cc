@@ -12,9 +12,9 @@
 #include "cmd/moldau/moves/move_progress.h"
 #include "cmd/moldau/moves/move_throttle.h"
 #include "cmd/moldau/moves/setting_steps.h"
-#include "replica/uncounted_tag.h"
 #include "survey/min_isr.h"
 #include "wire/api_versions_request.h"
+#include "wire/replication_tags.h"
 #include "wire/tag_content.h"
 
 namespace moldau::cmd {
@@ -28,11 +28,11 @@ rt::Task<bool> any_broker_counts_added_replicas(client::Cluster* cluster) {
   wire::ApiVersionsRequest request;
   request.client_software_name = "moldau";
   request.client_software_version = MOLDAU_VERSION;
-  request.unknown_tags.push_back({.tag = replica::kUncountedTag, .bytes = {}});
+  request.unknown_tags.push_back({.tag = wire::kUncountedTag, .bytes = {}});
   for (const client::BrokerInfo& broker : cluster->brokers()) {
     const auto response = co_await cluster->call_broker<wire::ApiVersionsResponse>(
         broker.id, request, kApiVersionsWithTags);
-    if (response && !wire::has_tag(response->unknown_tags, replica::kUncountedTag)) co_return true;
+    if (response && !wire::has_tag(response->unknown_tags, wire::kUncountedTag)) co_return true;
   }
   co_return false;
 }

@@ -14,6 +14,7 @@
 #include "config/residency.h"
 #include "metadata/rack_rules.h"
 #include "survey/min_isr.h"
+#include "wire/admin_tags.h"
 #include "wire/balance_status.h"
 #include "wire/describe_configs_request.h"
 #include "wire/describe_log_dirs_request.h"
@@ -91,7 +92,7 @@ rt::Task<BalancerFacts> read_balancer(client::Cluster* cluster, const ClusterDis
     names.push_back(std::to_string(asked.value()));
     wire::DescribeLogDirsRequest request;
     request.topics.emplace();
-    request.unknown_tags.push_back({.tag = broker::kHealthTag, .bytes = {}});
+    request.unknown_tags.push_back({.tag = wire::kHealthTag, .bytes = {}});
     const auto told = co_await cluster->call_broker<wire::DescribeLogDirsResponse>(asked, request);
     if (told) facts.status = wire::balance_status_in(told->unknown_tags).value_or(facts.status);
   }

@@ -11,11 +11,11 @@
 #include "cmd/moldau/moves/move_output.h"
 #include "cmd/moldau/moves/move_rounds.h"
 #include "rt/sleep.h"
+#include "wire/admin_tags.h"
 #include "wire/remove_raft_voter_request.h"
 #include "wire/remove_raft_voter_response.h"
 #include "wire/unregister_broker_request.h"
 #include "wire/unregister_broker_response.h"
-#include "wire/unregister_if_empty.h"
 
 namespace moldau::cmd {
 namespace {
@@ -130,7 +130,7 @@ rt::Task<client::ClientResult<survey::ClusterFacts>> confirm_removal(client::Clu
     auto facts = CO_TRY(co_await survey::cluster_facts(*cluster, false));
     if (std::ranges::count(facts.brokers, node.id, &survey::BrokerFacts::id) > 0) continue;
     if (!holds_replica(facts, node.id)) co_return facts;
-    // Under a controller that does not know kUnregisterIfEmptyTag.
+    // Under a controller that does not know wire::kUnregisterIfEmptyTag.
     co_return cannot_remove(node.id,
                             "it got a new replica just before it was unregistered; keep its disk, "
                             "and run the command again");

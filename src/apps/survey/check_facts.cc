@@ -12,6 +12,7 @@
 #include "survey/access.h"
 #include "survey/cluster_rules.h"
 #include "survey/first_unread.h"
+#include "wire/admin_tags.h"
 #include "wire/describe_log_dirs_request.h"
 
 namespace moldau::survey {
@@ -61,7 +62,7 @@ void add_unused(ConfigResource kind, const std::vector<client::SettingsDescripti
 
 void add_told_health(base::BrokerId node, const wire::UnknownTags& tags, CheckFacts& facts) {
   for (const wire::UnknownTag& field : tags) {
-    if (field.tag != broker::kHealthTag) continue;
+    if (field.tag != wire::kHealthTag) continue;
     facts.health[node] = broker::Health::decode(base::as_text(field.bytes.span()));
   }
 }
@@ -185,7 +186,7 @@ rt::Task<client::ClientResult<void>> add_health(client::Cluster& cluster, CheckF
     if (!asked.problem.empty()) continue;
     wire::DescribeLogDirsRequest request;
     request.topics.emplace();
-    request.unknown_tags.push_back({.tag = broker::kHealthTag, .bytes = {}});
+    request.unknown_tags.push_back({.tag = wire::kHealthTag, .bytes = {}});
     wire::DescribeLogDirsResponse response;
     if (asked.fenced) {
       response = co_await ask_fenced_broker(&cluster, asked.endpoint, std::move(request));

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "web/internal/record_scan.h"
 #include "web/internal/sessions.h"
+#include "wire/admin_tags.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace moldau;
@@ -15,7 +16,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   ASSERT(!web::cookie_value(text, "a").value_or("").contains(';'));
   const wire::UnknownTags tags{
-      {.tag = broker::kActivityTag, .bytes = base::SharedBytes::copy_of(text)}};
+      {.tag = wire::kActivityTag, .bytes = base::SharedBytes::copy_of(text)}};
   const broker::Activity activity = broker::Activity::in(tags);
   ASSERT(broker::Activity::in({activity.to_tag()}) == activity);
   const auto wish = broker::ActivityWish::in(tags);

@@ -10,6 +10,7 @@
 #include "base/base64.h"
 #include "base/bytes.h"
 #include "base/number_text.h"
+#include "wire/admin_tags.h"
 
 namespace moldau::broker {
 namespace {
@@ -54,7 +55,7 @@ void add_activity_line(std::string& out, std::string_view kind,
 // False without the field.
 template <class Take>
 bool read_activity_lines(const wire::UnknownTags& tags, const Take& take) {
-  const auto found = std::ranges::find(tags, kActivityTag, &wire::UnknownTag::tag);
+  const auto found = std::ranges::find(tags, wire::kActivityTag, &wire::UnknownTag::tag);
   if (found == tags.end()) return false;
   for (std::string_view text = base::as_text(found->bytes.span()); !text.empty();) {
     const std::string_view line = text.substr(0, text.find('\n'));
@@ -77,7 +78,7 @@ wire::UnknownTag ActivityWish::to_tag() const {
   if (load) add_activity_line(text, "load");
   if (topics) add_activity_line(text, "topics");
   if (group) add_activity_line(text, "group", {group->view()});
-  return {.tag = kActivityTag, .bytes = base::SharedBytes::copy_of(text)};
+  return {.tag = wire::kActivityTag, .bytes = base::SharedBytes::copy_of(text)};
 }
 
 std::optional<ActivityWish> ActivityWish::in(const wire::UnknownTags& tags) {
@@ -116,7 +117,7 @@ wire::UnknownTag Activity::to_tag() const {
   for (const LagSample& sample : lag_history) {
     add_activity_line(text, "lagged", {}, {sample.at.value(), sample.records, sample.age_ms});
   }
-  return {.tag = kActivityTag, .bytes = base::SharedBytes::copy_of(text)};
+  return {.tag = wire::kActivityTag, .bytes = base::SharedBytes::copy_of(text)};
 }
 
 Activity Activity::in(const wire::UnknownTags& tags) {

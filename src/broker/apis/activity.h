@@ -19,9 +19,6 @@
 
 namespace moldau::broker {
 
-// Frozen. The content is lines of words; a reader passes over lines and words that it does not
-// know.
-inline constexpr std::uint32_t kActivityTag = 19'841;
 inline constexpr std::chrono::seconds kActivityPeriod{10};
 inline constexpr std::size_t kActivitySamplesMax = 360;
 

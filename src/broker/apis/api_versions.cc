@@ -8,9 +8,9 @@
 #include "apis/handlers.h"
 #include "apis/served_apis.h"
 #include "metadata/metadata_version.h"
-#include "replica/uncounted_tag.h"
 #include "server/client_software.h"
 #include "wire/own_apis.h"
+#include "wire/replication_tags.h"
 #include "wire/tag_content.h"
 
 namespace moldau::broker {
@@ -117,8 +117,8 @@ rt::Task<Answer> serve_api_versions(ApiContext& shard, Request request) {
               ours ? shard.apis().all() : shard.apis().of_kafka());
     hide_topic_ids(*context.listener, message.client_software_name, response);
     list_features(response, shard.broker(), context.api_version);
-    if (wire::has_tag(message.unknown_tags, replica::kUncountedTag)) {
-      response.unknown_tags.push_back({.tag = replica::kUncountedTag, .bytes = {}});
+    if (wire::has_tag(message.unknown_tags, wire::kUncountedTag)) {
+      response.unknown_tags.push_back({.tag = wire::kUncountedTag, .bytes = {}});
     }
   }
   base::Milliseconds32 throttle(0);

@@ -177,8 +177,4 @@ class Health {
   std::array<HealthFinding, kHealthKinds.size()> findings_;
 };
 
-// A DescribeLogDirs request with this tagged field gets the broker's health in the same field of
-// the response. Kafka numbers its own from 0 and ignores this one. Frozen.
-inline constexpr std::uint32_t kHealthTag = 19'791;
-
 }  // namespace moldau::broker

@@ -6,9 +6,8 @@
 
 #include "base/assert.h"
 #include "base/planted.h"
-#include "wire/quorum_silence.h"
-#include "wire/refusal_reason.h"
-#include "wire/session_timeout.h"
+#include "wire/duration_tag.h"
+#include "wire/membership_tags.h"
 #include "wire/tag_content.h"
 
 namespace moldau::broker {
@@ -202,7 +201,7 @@ void BrokerSession::received(const wire::BrokerHeartbeatResponse& response, bool
   if (fenced_ || state_ > LifecycleState::kRunning) {
     drop_lease();
   } else if (follows_metadata) {
-    renew_lease(wire::quorum_silence_in(response.unknown_tags), now);
+    renew_lease(wire::duration_in(response.unknown_tags, wire::kQuorumSilenceTag), now);
   }
   accepted(response);
   succeed(now);

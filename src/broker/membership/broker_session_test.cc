@@ -5,8 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "wire/quorum_silence.h"
-#include "wire/session_timeout.h"
+#include "wire/duration_tag.h"
 
 namespace moldau::broker {
 namespace {
@@ -65,8 +64,9 @@ struct Script {
     response.is_caught_up = true;
     response.is_fenced = beat.fenced;
     response.should_shut_down = beat.shut_down;
-    response.unknown_tags.push_back(wire::quorum_silence_tag(beat.silence));
-    if (beat.timeout) response.unknown_tags.push_back(wire::session_timeout_tag(*beat.timeout));
+    response.unknown_tags.push_back(wire::duration_tag(wire::kQuorumSilenceTag, beat.silence));
+    if (beat.timeout)
+      response.unknown_tags.push_back(wire::duration_tag(wire::kSessionTimeoutTag, *beat.timeout));
     now = now + beat.takes;
     session.received(response, beat.follows_metadata, now);
   }

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "wire/disk_stall.h"
+#include "wire/duration_tag.h"
 
 namespace moldau::broker {
 
@@ -117,7 +117,7 @@ rt::Task<> Lifecycle::send_heartbeat() {
   wire::BrokerHeartbeatRequest request = session_.heartbeat();
   request.offline_log_dirs = options_.offline_directories();
   if (const base::Duration stall = options_.disk_stall(); stall > base::Duration()) {
-    request.unknown_tags.push_back(wire::disk_stall_tag(stall));
+    request.unknown_tags.push_back(wire::duration_tag(wire::kDiskStallTag, stall));
   }
   if (const auto report = options_.disk_report()) {
     request.unknown_tags.push_back(wire::disk_report_tag(*report));

@@ -21,7 +21,7 @@
 #include "wire/broker_heartbeat_response.h"
 #include "wire/broker_registration_request.h"
 #include "wire/broker_registration_response.h"
-#include "wire/disk_report.h"
+#include "wire/membership_tags.h"
 
 namespace moldau::broker {
 

@@ -4,7 +4,7 @@
 
 #include "wire/allocate_producer_ids_request.h"
 #include "wire/allocate_producer_ids_response.h"
-#include "wire/tier_commands.h"
+#include "wire/membership_tags.h"
 
 namespace moldau::broker {
 
@@ -16,7 +16,9 @@ rt::Task<std::expected<base::ProducerId, wire::ErrorCode>> ProducerIds::next() {
     wire::AllocateProducerIdsRequest request;
     request.broker_id = node_id_;
     request.broker_epoch = broker_epoch_();
-    if (next_ < lowest_) request.unknown_tags.push_back(wire::lowest_producer_id_tag(lowest_));
+    if (next_ < lowest_) {
+      request.unknown_tags.push_back(wire::lowest_producer_id_tag({.id = lowest_}));
+    }
     const auto block = co_await controller_->call<wire::AllocateProducerIdsResponse>(request);
     if (!block || block->error_code != wire::ErrorCode::kNone || block->producer_id_len <= 0) {
       co_return std::unexpected(wire::ErrorCode::kCoordinatorLoadInProgress);

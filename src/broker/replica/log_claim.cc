@@ -3,15 +3,8 @@
 #include <algorithm>
 
 #include "base/planted.h"
-#include "wire/tag_content.h"
 
 namespace moldau::replica {
-namespace {
-
-constexpr std::size_t kClaimHeadBytes = (2 * sizeof(std::int64_t)) + sizeof(std::int32_t);
-constexpr std::size_t kClaimedEpochBytes = sizeof(std::int32_t) + sizeof(std::int64_t);
-
-}  // namespace
 
 std::optional<LogClaim> claim_of(const logstate::LeaderEpochCache& epochs,
                                  base::Offset high_watermark, base::Offset end) {
@@ -19,7 +12,12 @@ std::optional<LogClaim> claim_of(const logstate::LeaderEpochCache& epochs,
   const auto last = std::ranges::lower_bound(all, end, {}, &logstate::EpochEntry::start_offset);
   if (last == all.begin()) return std::nullopt;
   const auto count = std::min(last - all.begin(), static_cast<std::ptrdiff_t>(kClaimedEpochsMax));
-  return LogClaim{.high_watermark = high_watermark, .end = end, .epochs = {last - count, last}};
+  LogClaim claim{.high_watermark = high_watermark, .end = end};
+  claim.epochs.reserve(static_cast<std::size_t>(count));
+  for (auto entry = last - count; entry != last; ++entry) {
+    claim.epochs.push_back({.epoch = entry->epoch, .start_offset = entry->start_offset});
+  }
+  return claim;
 }
 
 // The first epoch outweighs no record of a later one.
@@ -29,40 +27,20 @@ LogClaim claim_of_emptied(std::optional<base::LeaderEpoch> epoch, base::Offset e
           .epochs = {{.epoch = epoch.value_or(base::LeaderEpoch(0)), .start_offset = end}}};
 }
 
-wire::UnknownTag claim_tag(const LogClaim& claim) {
-  wire::Writer out;
-  out.i64(claim.high_watermark.value());
-  out.i64(claim.end.value());
-  out.i32(static_cast<std::int32_t>(claim.epochs.size()));
-  for (const logstate::EpochEntry& entry : claim.epochs) {
-    out.i32(entry.epoch.value());
-    out.i64(entry.start_offset.value());
-  }
-  if (claim.deleted_below > base::Offset(0)) out.i64(claim.deleted_below.value());
-  return wire::finish_tag(kLogClaimTag, out);
-}
+wire::UnknownTag claim_tag(const LogClaim& claim) { return wire::log_claim_body_tag(claim); }
 
 std::optional<LogClaim> claim_in(const wire::UnknownTags& tags) {
-  const base::SharedBytes content = wire::tag_content(tags, kLogClaimTag);
-  if (content.size() < kClaimHeadBytes) return std::nullopt;
-  wire::Reader in(content);
-  LogClaim claim{.high_watermark = base::Offset(in.i64()), .end = base::Offset(in.i64())};
-  const auto count = static_cast<std::uint32_t>(in.i32());
-  if (count == 0 || count > kClaimedEpochsMax || in.remaining() < count * kClaimedEpochBytes) {
-    return std::nullopt;
-  }
-  logstate::EpochEntry before;
-  while (claim.epochs.size() < count) {
-    const logstate::EpochEntry entry{.epoch = base::LeaderEpoch(in.i32()),
-                                     .start_offset = base::Offset(in.i64())};
+  std::optional<LogClaim> claim = wire::log_claim_body_in(tags);
+  if (!claim || claim->epochs.empty()) return std::nullopt;
+  wire::ClaimedEpoch before;
+  for (const wire::ClaimedEpoch& entry : claim->epochs) {
     if (entry.epoch <= before.epoch || entry.start_offset <= before.start_offset) {
       return std::nullopt;
     }
-    before = claim.epochs.emplace_back(entry);
+    before = entry;
   }
-  if (in.remaining() >= sizeof(std::int64_t)) claim.deleted_below = base::Offset(in.i64());
-  if (before.start_offset > claim.end || claim.high_watermark > claim.end ||
-      claim.deleted_below < base::Offset(0) || claim.deleted_below > claim.high_watermark) {
+  if (before.start_offset > claim->end || claim->high_watermark > claim->end ||
+      claim->deleted_below < base::Offset(0) || claim->deleted_below > claim->high_watermark) {
     return std::nullopt;
   }
   return claim;

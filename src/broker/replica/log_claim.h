@@ -8,27 +8,18 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <vector>
 
 #include "base/ids.h"
 #include "logstate/leader_epoch_cache.h"
-#include "wire/unknown_tag.h"
+#include "wire/replication_tags.h"
 
 namespace moldau::replica {
 
-// In a partition of a follower's Fetch request. Frozen, as is the content.
-inline constexpr std::uint32_t kLogClaimTag = 19'980;
+// The decoder rejects more epochs: see schema/own/tags/replication.tags.
 inline constexpr std::size_t kClaimedEpochsMax = 256;
 
-struct LogClaim {
-  base::Offset high_watermark;
-  base::Offset end;
-  // The last ones that have records; never empty. Without records: one that starts at the end.
-  std::vector<logstate::EpochEntry> epochs;
-  base::Offset deleted_below{0};  // by retention or DeleteRecords
-
-  friend bool operator==(const LogClaim&, const LogClaim&) = default;
-};
+// A follower's description of its log. The functions below never return one with empty `epochs`.
+using LogClaim = wire::LogClaimBody;
 
 // Nothing when no record of the log has an epoch.
 [[nodiscard]] std::optional<LogClaim> claim_of(const logstate::LeaderEpochCache& epochs,

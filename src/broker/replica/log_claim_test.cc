@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "replica/replica_fixture.h"
+#include "wire/replication_tags.h"
 
 namespace moldau::replica {
 namespace claims {
@@ -66,7 +67,7 @@ TEST(LogClaim, IsBoundedAndChecked) {
   const wire::UnknownTag whole = claim_tag(claim);
   for (std::size_t size = 0; size < whole.bytes.size(); ++size) {
     const auto part = base::SharedBytes::copy_of(whole.bytes.span().first(size));
-    EXPECT_FALSE(claim_in({{.tag = kLogClaimTag, .bytes = part}}));
+    EXPECT_FALSE(claim_in({{.tag = wire::kLogClaimTag, .bytes = part}}));
   }
   LogClaim unordered = claim;
   std::swap(unordered.epochs[0], unordered.epochs[1]);

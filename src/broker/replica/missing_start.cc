@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "wire/tag_content.h"
+#include "wire/replication_tags.h"
 
 namespace moldau::replica {
 
@@ -11,18 +11,13 @@ bool MissingStart::overlaps(base::Offset start, base::Offset end) const {
 }
 
 wire::UnknownTag missing_start_tag(const MissingStart& missing) {
-  wire::Writer out;
-  out.i64(missing.from.value());
-  out.i64(missing.upto.value());
-  return wire::finish_tag(kMissingStartTag, out);
+  return wire::missing_start_body_tag({.from = missing.from, .upto = missing.upto});
 }
 
 MissingStart missing_start_in(const wire::UnknownTags& tags) {
-  const base::SharedBytes content = wire::tag_content(tags, kMissingStartTag);
-  if (content.size() < 2 * sizeof(std::int64_t)) return {};
-  wire::Reader in(content);
-  const MissingStart missing{.from = base::Offset(in.i64()), .upto = base::Offset(in.i64())};
-  return missing.from < base::Offset(0) ? MissingStart() : missing;
+  const auto body = wire::missing_start_body_in(tags);
+  if (!body || body->from < base::Offset(0)) return {};
+  return {.from = body->from, .upto = body->upto};
 }
 
 }  // namespace moldau::replica

@@ -2,15 +2,10 @@
 // starts late because files are missing, and nobody has given their records up. Pure; any loop.
 #pragma once
 
-#include <cstdint>
-
 #include "base/ids.h"
 #include "wire/unknown_tag.h"
 
 namespace moldau::replica {
-
-// Frozen, as is the content.
-inline constexpr std::uint32_t kMissingStartTag = 19'982;
 
 struct MissingStart {
   base::Offset from{0};

@@ -2,9 +2,8 @@
 
 #include <array>
 
-#include "base/endian.h"
 #include "wire/frame.h"
-#include "wire/tag_content.h"
+#include "wire/replication_tags.h"
 
 namespace moldau::broker {
 namespace {
@@ -21,7 +20,7 @@ std::size_t pad_before_records(wire::FetchResponse::PartitionData& data, std::si
   entry.producer_id = base::ProducerId(-1);
   entry.first_offset = base::kNoOffset;
   entry.unknown_tags.push_back(
-      {.tag = kBlockPlaceTag,
+      {.tag = wire::kBlockPlaceTag,
        .bytes = base::SharedBytes::copy_of(base::Bytes(kZeros).first(shift - kEntryBytes))});
   return shift;
 }
@@ -29,15 +28,13 @@ std::size_t pad_before_records(wire::FetchResponse::PartitionData& data, std::si
 }  // namespace
 
 wire::UnknownTag block_place_tag(std::uint64_t end_position) {
-  std::array<std::byte, sizeof(std::uint16_t)> bytes{};
-  base::store_be(bytes.data(), static_cast<std::uint16_t>(end_position % kPlacedBlockBytes));
-  return {.tag = kBlockPlaceTag, .bytes = base::SharedBytes::copy_of(bytes)};
+  return wire::block_place_body_tag(
+      {.place = static_cast<std::uint16_t>(end_position % kPlacedBlockBytes)});
 }
 
 std::optional<std::uint16_t> block_place_in(const wire::UnknownTags& tags) {
-  const base::SharedBytes bytes = wire::tag_content(tags, kBlockPlaceTag);
-  if (bytes.size() != sizeof(std::uint16_t)) return std::nullopt;
-  return base::load_be<std::uint16_t>(bytes.data());
+  const auto body = wire::block_place_body_in(tags);
+  return body ? std::optional(body->place) : std::nullopt;
 }
 
 // A frame shares the large slices of its records, so a trial shows where these will lie.

@@ -14,8 +14,6 @@
 
 namespace moldau::broker {
 
-// Frozen. In a partition of a follower's Fetch: the place, as uint16. In the response: the padding.
-inline constexpr std::uint32_t kBlockPlaceTag = 20'150;
 inline constexpr std::size_t kPlacedBlockBytes = 4096;
 // Smaller batches are copied anyway, and so are fewer records, which go through the journal.
 inline constexpr std::size_t kPlacedBatchBytesMin = std::size_t{64} << 10;

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "wire/frame.h"
+#include "wire/replication_tags.h"
 
 namespace moldau::broker {
 namespace {
@@ -48,7 +49,7 @@ TEST(AlignedRecords, ATagOfAnotherSizeIsIgnored) {
   EXPECT_EQ(block_place_in({block_place_tag(3 * kPlacedBlockBytes + 17)}), 17);
   EXPECT_FALSE(block_place_in({}));
   for (const std::string bytes : {"", "1", "123"}) {
-    EXPECT_FALSE(block_place_in({{kBlockPlaceTag, base::SharedBytes::copy_of(bytes)}}));
+    EXPECT_FALSE(block_place_in({{wire::kBlockPlaceTag, base::SharedBytes::copy_of(bytes)}}));
   }
 }
 

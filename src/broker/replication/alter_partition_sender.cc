@@ -6,7 +6,7 @@
 #include "rt/call.h"
 #include "wire/alter_partition_request.h"
 #include "wire/alter_partition_response.h"
-#include "wire/successor_tag.h"
+#include "wire/replication_tags.h"
 
 namespace moldau::broker {
 namespace {

@@ -10,7 +10,7 @@
 #include "rt/call_all.h"
 #include "rt/sleep.h"
 #include "wire/fetch_request.h"
-#include "wire/follower_probe.h"
+#include "wire/replication_tags.h"
 
 namespace moldau::broker {
 namespace {
@@ -156,7 +156,7 @@ rt::Task<> FollowerMonitor::exchange(base::BrokerId to, bool probe) {
   wire::FetchRequest request;
   request.replica_state.replica_id = node.node_id();
   request.replica_state.replica_epoch = node.broker_epoch();
-  if (probe) request.unknown_tags.push_back(wire::follower_probe_tag());
+  if (probe) request.unknown_tags.push_back({.tag = wire::kFollowerProbeTag, .bytes = {}});
   Link& link = links_.at(to);
   const auto response =
       co_await link.channel->call<wire::FetchResponse>(std::move(request), scope_.token());
@@ -166,8 +166,9 @@ rt::Task<> FollowerMonitor::exchange(base::BrokerId to, bool probe) {
   if (!response) {
     round_.probed[to] = kFailed;
   } else {
-    round_.probed[to] =
-        wire::has_follower_probe_tag(response->unknown_tags) ? kWillCallBack : kCannotCallBack;
+    round_.probed[to] = wire::has_tag(response->unknown_tags, wire::kFollowerProbeTag)
+                            ? kWillCallBack
+                            : kCannotCallBack;
   }
 }
 

@@ -6,11 +6,10 @@
 #include <utility>
 
 #include "metadata/replica_status.h"
-#include "replica/incomplete_tag.h"
 #include "replication/joining_replicas.h"
 #include "replication/replica_manager.h"
 #include "rt/sync.h"
-#include "wire/compaction_tag.h"
+#include "wire/replication_tags.h"
 
 namespace moldau::broker {
 namespace {
@@ -329,7 +328,7 @@ void FollowerSlice::take(Entry& entry, ReadOutcome outcome) {
         {.compacted_upto = marks.compacted_upto, .purged_upto = marks.purged_upto}));
   }
   add_missing_start(partition, tags);
-  if (incomplete) tags.push_back({.tag = replica::kIncompleteTag, .bytes = {}});
+  if (incomplete) tags.push_back({.tag = wire::kIncompleteTag, .bytes = {}});
 }
 
 wire::FetchResponse::PartitionData& FollowerSlice::item_of(Entry& entry) {

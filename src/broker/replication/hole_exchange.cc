@@ -4,13 +4,11 @@
 #include <utility>
 
 #include "record/placeholder.h"
-#include "wire/tag_content.h"
+#include "wire/replication_tags.h"
 
 namespace moldau::broker {
 namespace {
 
-constexpr std::size_t kHoleRequestBytes = 32;
-constexpr std::size_t kHoleResponseBytes = 50;
 constexpr std::int8_t kReadyAndWhole = 2;
 
 // Collects the patches of one response.
@@ -100,59 +98,46 @@ class HolePlanner {
 }  // namespace
 
 wire::UnknownTag hole_tag(const HoleRequest& request) {
-  wire::Writer out;
-  out.uuid(request.partition.topic_id.value());
-  out.i32(request.partition.partition.value());
-  out.i64(request.from.value());
-  out.i32(request.epoch.value());
-  return wire::finish_tag(kHoleTag, out);
+  return wire::hole_request_body_tag({.topic_id = request.partition.topic_id,
+                                      .partition = request.partition.partition,
+                                      .from = request.from,
+                                      .epoch = request.epoch});
 }
 
 std::optional<HoleRequest> hole_request_in(const wire::UnknownTags& tags) {
-  const base::SharedBytes content = wire::tag_content(tags, kHoleTag);
-  if (content.size() < kHoleRequestBytes) return std::nullopt;
-  wire::Reader in(content);
-  HoleRequest request;
-  request.partition.topic_id = base::TopicId(in.uuid());
-  request.partition.partition = base::PartitionIndex(in.i32());
-  request.from = base::Offset(in.i64());
-  request.epoch = base::LeaderEpoch(in.i32());
-  return request;
+  const auto body = wire::hole_request_body_in(tags);
+  if (!body) return std::nullopt;
+  return HoleRequest{
+      .partition = {body->topic_id, body->partition}, .from = body->from, .epoch = body->epoch};
 }
 
 wire::UnknownTag hole_tag(const HoleResponse& response) {
-  wire::Writer out;
-  out.i8(response.ready && response.whole ? kReadyAndWhole
-                                          : static_cast<std::int8_t>(response.ready));
-  out.i8(response.leads ? 1 : 0);
-  out.i32(response.epoch_end.epoch.value());
-  out.i64(response.epoch_end.end_offset.value());
-  out.i32(response.end.last_epoch.value());
-  out.i64(response.end.offset.value());
-  out.i64(response.log_start.value());
-  out.i64(response.compacted_upto.value());
-  out.i64(response.purged_upto.value());
-  base::ByteChain content;
-  content.append(wire::finish_tag(kHoleTag, out).bytes);
-  content.append(response.batches);
-  return {.tag = kHoleTag, .bytes = content.flatten()};
+  const bool whole = response.ready && response.whole;
+  return wire::hole_response_body_tag(
+      {.ready = whole ? kReadyAndWhole : static_cast<std::int8_t>(response.ready),
+       .leads = response.leads,
+       .epoch = response.epoch_end.epoch,
+       .epoch_end = response.epoch_end.end_offset,
+       .last_epoch = response.end.last_epoch,
+       .log_end = response.end.offset,
+       .log_start = response.log_start,
+       .compacted_upto = response.compacted_upto,
+       .purged_upto = response.purged_upto,
+       .batches = response.batches});
 }
 
 std::optional<HoleResponse> hole_response_in(const wire::UnknownTags& tags) {
-  const base::SharedBytes content = wire::tag_content(tags, kHoleTag);
-  if (content.size() < kHoleResponseBytes) return std::nullopt;
-  wire::Reader in(content);
-  const std::int8_t state = in.i8();
-  return HoleResponse{
-      .ready = state != 0,
-      .whole = state == kReadyAndWhole,
-      .leads = in.i8() != 0,
-      .epoch_end = {.epoch = base::LeaderEpoch(in.i32()), .end_offset = base::Offset(in.i64())},
-      .end = {.last_epoch = base::LeaderEpoch(in.i32()), .offset = base::Offset(in.i64())},
-      .log_start = base::Offset(in.i64()),
-      .compacted_upto = base::Offset(in.i64()),
-      .purged_upto = base::Offset(in.i64()),
-      .batches = content.slice(kHoleResponseBytes)};
+  auto body = wire::hole_response_body_in(tags);
+  if (!body) return std::nullopt;
+  return HoleResponse{.ready = body->ready != 0,
+                      .whole = body->ready == kReadyAndWhole,
+                      .leads = body->leads,
+                      .epoch_end = {.epoch = body->epoch, .end_offset = body->epoch_end},
+                      .end = {.last_epoch = body->last_epoch, .offset = body->log_end},
+                      .log_start = body->log_start,
+                      .compacted_upto = body->compacted_upto,
+                      .purged_upto = body->purged_upto,
+                      .batches = std::move(body->batches)};
 }
 
 HolePlan plan_hole(const HoleFacts& facts, const HoleResponse& response) {

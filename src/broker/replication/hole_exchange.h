@@ -16,9 +16,6 @@
 
 namespace moldau::broker {
 
-// Frozen, as are the contents (docs/formats.md).
-inline constexpr std::uint32_t kHoleTag = 19'920;
-
 struct HoleRequest {
   base::TopicIdPartition partition;
   base::Offset from{0};

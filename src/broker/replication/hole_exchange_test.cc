@@ -7,6 +7,7 @@
 
 #include "record/builder.h"
 #include "record/placeholder.h"
+#include "wire/replication_tags.h"
 
 namespace moldau::broker {
 namespace {
@@ -106,7 +107,8 @@ TEST(HoleExchange, TakesNothingOfDamagedOrShortBytes) {
     EXPECT_TRUE(plan.patches.empty());
     EXPECT_EQ(plan.verdict, HoleVerdict::kUncovered);
   }
-  const wire::UnknownTags cut = {{.tag = kHoleTag, .bytes = base::SharedBytes::copy_of("short")}};
+  const wire::UnknownTags cut = {
+      {.tag = wire::kHoleTag, .bytes = base::SharedBytes::copy_of("short")}};
   EXPECT_FALSE(hole_request_in(cut));
   EXPECT_FALSE(hole_response_in(cut));
 }

@@ -6,12 +6,11 @@
 #include <utility>
 
 #include "base/backoff.h"
-#include "replica/incomplete_tag.h"
-#include "replica/no_space_tag.h"
 #include "replication/aligned_records.h"
 #include "replication/replica_manager.h"
 #include "rt/call.h"
 #include "wire/api_versions_request.h"
+#include "wire/replication_tags.h"
 
 namespace moldau::broker {
 namespace {
@@ -220,12 +219,12 @@ wire::FetchRequest ReplicaFetcher::next_request() {
       if (claim) asked.unknown_tags = {replica::claim_tag(*claim)};
     }
     if (followed.partition->recovery().keeper.is_incomplete()) {
-      asked.unknown_tags.push_back({.tag = replica::kIncompleteTag, .bytes = {}});
+      asked.unknown_tags.push_back({.tag = wire::kIncompleteTag, .bytes = {}});
     }
     without_space_.erase(id);
     if (!log.has_space_to_catch_up()) {
       without_space_.insert(id);
-      asked.unknown_tags.push_back({.tag = replica::kNoSpaceTag, .bytes = {}});
+      asked.unknown_tags.push_back({.tag = wire::kNoSpaceTag, .bytes = {}});
     }
     if (followed.gets_large_batches) {
       channel_->receive_for_disk(kPlacedBlockBytes);

@@ -8,7 +8,6 @@
 
 #include "base/planted.h"
 #include "metadata/expiry_feature.h"
-#include "replica/incomplete_tag.h"
 #include "replication/aligned_records.h"
 #include "replication/hole_exchange.h"
 #include "replication/replica_fetcher.h"
@@ -16,9 +15,9 @@
 #include "replication/reused_epoch.h"
 #include "rt/sleep.h"
 #include "storage/tier_access.h"
-#include "wire/compaction_tag.h"
 #include "wire/list_offsets_request.h"
 #include "wire/list_offsets_response.h"
+#include "wire/replication_tags.h"
 #include "wire/tag_content.h"
 
 namespace moldau::broker {
@@ -71,7 +70,7 @@ base::Offset common_end(const storage::Log& log, base::LeaderEpoch epoch, base::
 // The leader decides what is old enough, by its clock and its settings. One that does not tell of
 // each compaction leaves that to the follower.
 void limit_compaction(const ReplicaManager& replicas, base::BrokerId leader, storage::Log& log,
-                      const wire::CompactionTag& told) {
+                      const wire::Compaction& told) {
   const ImagePtr image = replicas.image();
   const metadata::BrokerRegistration* broker = image->broker(leader);
   constexpr base::Offset kAll(INT64_MAX);
@@ -169,7 +168,7 @@ bool ReplicaFetcher::take_partition(Followed& followed, const PartitionData& dat
   }
   partition.recovery().keeper.matched_leader();
   partition.recovery().keeper.note_incomplete(
-      leader_, wire::has_tag(data.unknown_tags, replica::kIncompleteTag));
+      leader_, wire::has_tag(data.unknown_tags, wire::kIncompleteTag));
   followed.leader_start = data.log_start_offset;
   const bool has_records = data.records && !data.records->empty();
   if (has_records && !follows_compaction(*replicas_, partition, data)) {
@@ -185,7 +184,7 @@ bool ReplicaFetcher::take_partition(Followed& followed, const PartitionData& dat
     // Compaction would take the space that the rest of the copy needs.
     const bool catches_up = appended && partition.log()->end_offset() < data.high_watermark;
     limit_compaction(*replicas_, leader_, *partition.log(),
-                     catches_up ? wire::CompactionTag() : *marks);
+                     catches_up ? wire::Compaction() : *marks);
   }
   if (followed.ready) partition.as_follower().set_leader_high_watermark(data.high_watermark);
   // Also after an append that was refused: nothing else frees the space of a full disk.

@@ -8,6 +8,7 @@
 #include "balancer/round_driver.h"
 #include "config/balance_settings.h"
 #include "rt/scope.h"
+#include "wire/balancing_tags.h"
 
 namespace moldau::balancer {
 namespace {
@@ -42,7 +43,7 @@ class Balancer final : public broker::Feature {
   }
 
   void heartbeat_accepted(const wire::UnknownTags& response) override {
-    const bool on = wire::has_tag(response, kBalancingTag);
+    const bool on = wire::has_tag(response, wire::kBalancingTag);
     node_->throttles().balancing.store(on, std::memory_order_relaxed);
     if (!on) return heard_.reset();
     // The last status stands until a new controller has ended its first round.

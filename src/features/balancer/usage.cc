@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <functional>
 
-#include "wire/tag_content.h"
+#include "wire/balancing_tags.h"
 
 namespace moldau::balancer {
 
@@ -18,56 +18,40 @@ void Usage::set_replicas(Sizes sizes) {
 }
 
 wire::UnknownTag balancing_tag(const std::optional<UsageRequest>& request) {
-  if (!request) return {.tag = kBalancingTag, .bytes = {}};
-  wire::Writer out;
-  out.i64(request->id);
-  out.i64(request->metadata_end.value());
-  return wire::finish_tag(kBalancingTag, out);
+  if (!request) return {.tag = wire::kBalancingTag, .bytes = {}};
+  return wire::usage_request_body_tag(*request);
 }
 
 std::optional<UsageRequest> usage_request_in(const wire::UnknownTags& tags) {
-  wire::Reader in(wire::tag_content(tags, kBalancingTag));
-  const UsageRequest request{.id = in.i64(), .metadata_end = base::Offset(in.i64())};
-  return in.ok() ? std::optional(request) : std::nullopt;
+  return wire::usage_request_body_in(tags);
 }
 
 wire::UnknownTag usage_tag(const Usage& usage) {
-  wire::Writer out;
-  out.i64(usage.request_id);
-  out.i64(usage.other_bytes);
-  out.array(usage.directories.size(), true);
+  wire::UsageBody body{.request_id = usage.request_id, .other_bytes = usage.other_bytes};
   for (const auto& [id, directory] : usage.directories) {
-    out.uuid(id.value());
-    out.i64(directory.total_bytes);
-    out.i64(directory.free_bytes);
+    body.directories.push_back(
+        {.id = id, .total_bytes = directory.total_bytes, .free_bytes = directory.free_bytes});
   }
-  out.array(usage.largest.size(), true);
   for (const auto& [id, bytes] : usage.largest) {
-    out.uuid(id.topic_id.value());
-    out.i32(id.partition.value());
-    out.i64(bytes);
+    body.replicas.push_back({.topic_id = id.topic_id, .partition = id.partition, .bytes = bytes});
   }
-  return wire::finish_tag(kUsageTag, out);
+  return wire::usage_body_tag(body);
 }
 
 std::optional<Usage> usage_in(const wire::UnknownTags& tags) {
-  wire::Reader in(wire::tag_content(tags, kUsageTag));
-  const auto bytes = [&] { return std::clamp<std::int64_t>(in.i64(), 0, kReportedBytesMax); };
-  Usage usage{.request_id = in.i64(), .other_bytes = bytes()};
-  const std::size_t directories = in.array(true, false).value_or(0);
-  if (directories > kReportedDirectoriesMax) return std::nullopt;
-  for (std::size_t i = 0; i < directories; ++i) {
-    Usage::Directory& directory = usage.directories[base::DirectoryId(in.uuid())];
-    directory.total_bytes = bytes();
-    directory.free_bytes = std::min(bytes(), directory.total_bytes);
+  const auto body = wire::usage_body_in(tags);
+  if (!body) return std::nullopt;
+  const auto clamped = [](std::int64_t bytes) {
+    return std::clamp<std::int64_t>(bytes, 0, kReportedBytesMax);
+  };
+  Usage usage{.request_id = body->request_id, .other_bytes = clamped(body->other_bytes)};
+  for (const auto& [id, total_bytes, free_bytes] : body->directories) {
+    usage.directories[id] = {.total_bytes = clamped(total_bytes),
+                             .free_bytes = clamped(std::min(free_bytes, total_bytes))};
   }
-  const std::size_t replicas = in.array(true, false).value_or(0);
-  if (replicas > kReportedReplicasMax) return std::nullopt;
-  for (std::size_t i = 0; i < replicas; ++i) {
-    const base::TopicIdPartition id{base::TopicId(in.uuid()), base::PartitionIndex(in.i32())};
-    usage.largest[id] = bytes();
+  for (const auto& [topic_id, partition, bytes] : body->replicas) {
+    usage.largest[{topic_id, partition}] = clamped(bytes);
   }
-  if (!in.ok()) return std::nullopt;
   return usage;
 }
 

@@ -10,25 +10,17 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "wire/unknown_tag.h"
+#include "wire/balancing_tags.h"
 
 namespace moldau::balancer {
 
-// Both are frozen, as is their content. Each response has the first while balancing is on.
-inline constexpr std::uint32_t kBalancingTag = 20'120;
-inline constexpr std::uint32_t kUsageTag = 20'121;
-
+// The decoder rejects longer lists: see schema/own/tags/balancing.tags.
 inline constexpr std::size_t kReportedReplicasMax = 1'000;
 inline constexpr std::size_t kReportedDirectoriesMax = 1'000;
 // Larger sizes count as this one, so that the planner's sums and percentages fit.
 inline constexpr std::int64_t kReportedBytesMax = std::int64_t{1} << 52;
 
-struct UsageRequest {
-  std::int64_t id = 0;
-  base::Offset metadata_end{0};  // The broker measures after it has applied the records below.
-
-  friend bool operator==(const UsageRequest&, const UsageRequest&) = default;
-};
+using UsageRequest = wire::UsageRequestBody;
 
 struct Usage {
   struct Directory {

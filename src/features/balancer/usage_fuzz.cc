@@ -6,12 +6,13 @@
 #include "balancer/usage.h"
 #include "base/assert.h"
 #include "wire/balance_status.h"
+#include "wire/balancing_tags.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace moldau;
   const auto bytes = base::SharedBytes::copy_of(std::as_bytes(std::span(data, size)));
-  const wire::UnknownTags tags{{.tag = balancer::kBalancingTag, .bytes = bytes},
-                               {.tag = balancer::kUsageTag, .bytes = bytes},
+  const wire::UnknownTags tags{{.tag = wire::kBalancingTag, .bytes = bytes},
+                               {.tag = wire::kUsageTag, .bytes = bytes},
                                {.tag = wire::kBalanceStatusTag, .bytes = bytes}};
   const auto request = balancer::usage_request_in(tags);
   ASSERT(balancer::usage_request_in({balancer::balancing_tag(request)}) == request);

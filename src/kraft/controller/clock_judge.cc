@@ -13,9 +13,6 @@
 namespace moldau::controller {
 namespace {
 
-// Frozen, as is the content.
-constexpr std::uint32_t kAgreedTimeTag = 19'837;
-
 std::int64_t clock_ticket_at(base::Instant now) {
   return now.since_start / std::chrono::milliseconds(1);
 }
@@ -101,19 +98,16 @@ void ClockJudge::set_bounds(wire::ClockVerdict& verdict, std::vector<base::Times
 void ClockJudge::write_to(std::span<metadata::Record> batch, base::Instant now) const {
   auto* no_op = batch.empty() ? nullptr : std::get_if<wire::NoOpRecord>(&batch.back().record);
   if (no_op == nullptr || !agreed_offset_ms_) return;
-  wire::Writer out;
-  out.i64(*agreed_offset_ms_ + clock_ticket_at(now));
-  no_op->unknown_tags.push_back(wire::finish_tag(kAgreedTimeTag, out));
+  const base::Timestamp time(*agreed_offset_ms_ + clock_ticket_at(now));
+  no_op->unknown_tags.push_back(wire::agreed_time_tag({.time = time}));
 }
 
 void ClockJudge::replay(std::span<const metadata::Record> batch, base::Instant now) {
   const auto* no_op = batch.empty() ? nullptr : std::get_if<wire::NoOpRecord>(&batch.back().record);
   if (no_op == nullptr) return;
-  const base::SharedBytes content = wire::tag_content(no_op->unknown_tags, kAgreedTimeTag);
-  if (content.size() < sizeof(std::int64_t)) return;
-  const std::int64_t time = wire::Reader(content).i64();
-  if (time > 0 && time <= wire::kClockTimeMax.value()) {
-    agreed_offset_ms_ = time - clock_ticket_at(now);
+  const auto agreed = wire::agreed_time_in(no_op->unknown_tags);
+  if (agreed && agreed->time > base::Timestamp(0) && agreed->time <= wire::kClockTimeMax) {
+    agreed_offset_ms_ = agreed->time.value() - clock_ticket_at(now);
   }
 }
 

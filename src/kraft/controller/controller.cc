@@ -10,7 +10,7 @@
 #include "controller/internal/state.h"
 #include "controller/internal/view.h"
 #include "metadata/node_kind.h"
-#include "wire/disk_stall.h"
+#include "wire/duration_tag.h"
 
 namespace moldau::controller {
 namespace {
@@ -359,7 +359,7 @@ void Controller::heard(const wire::BrokerHeartbeatRequest& request, base::Instan
                    .stopping = request.want_shut_down,
                    .own = settings_.combined && request.broker_id == settings_.node_id,
                    .kafka = metadata::runs_kafka(broker->features),
-                   .disk_stall = wire::disk_stall_in(request.unknown_tags)});
+                   .disk_stall = wire::duration_in(request.unknown_tags, wire::kDiskStallTag)});
 }
 
 void Controller::died(base::BrokerId broker, base::BrokerEpoch epoch) {

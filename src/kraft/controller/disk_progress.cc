@@ -1,13 +1,8 @@
 #include "controller/disk_progress.h"
 
+#include "wire/quorum_tags.h"
+
 namespace moldau::controller {
-namespace {
-
-// Frozen, as is the content.
-constexpr std::uint32_t kDiskProgressTag = 19'831;
-constexpr std::size_t kDiskProgressEntryBytes = 28;
-
-}  // namespace
 
 void DiskProgress::note(base::BrokerId broker, const wire::DiskReport& report) {
   wire::DiskReport& known = reports_[broker];
@@ -18,25 +13,23 @@ void DiskProgress::note(base::BrokerId broker, const wire::DiskReport& report) {
 }
 
 void DiskProgress::replay(const wire::NoOpRecord& record, const metadata::Image& image) {
-  const base::SharedBytes content = wire::tag_content(record.unknown_tags, kDiskProgressTag);
-  wire::Reader in(content);
-  while (in.remaining() >= kDiskProgressEntryBytes) {
-    const base::BrokerId broker(in.i32());
-    note(broker, {.metadata_directory = base::DirectoryId(in.uuid()),
-                  .metadata_end = base::Offset(in.i64())});
+  if (const auto body = wire::disk_progress_body_in(record.unknown_tags)) {
+    for (const auto& [broker, directory, end] : body->brokers) {
+      note(broker, {.metadata_directory = directory, .metadata_end = end});
+    }
   }
   std::erase_if(reports_, [&](const auto& entry) { return image.broker(entry.first) == nullptr; });
 }
 
 void DiskProgress::write_to(wire::NoOpRecord& record) const {
   if (reports_.empty()) return;
-  wire::Writer out;
+  wire::DiskProgressBody body;
   for (const auto& [broker, report] : reports_) {
-    out.i32(broker.value());
-    out.uuid(report.metadata_directory.value());
-    out.i64(report.metadata_end.value());
+    body.brokers.push_back({.broker = broker,
+                            .metadata_directory = report.metadata_directory,
+                            .metadata_end = report.metadata_end});
   }
-  record.unknown_tags.push_back(wire::finish_tag(kDiskProgressTag, out));
+  record.unknown_tags.push_back(wire::disk_progress_body_tag(body));
 }
 
 std::vector<base::DirectoryId> DiskProgress::rolled_back(

@@ -10,7 +10,7 @@
 
 #include "metadata/image.h"
 #include "wire/broker_registration_request.h"
-#include "wire/disk_report.h"
+#include "wire/membership_tags.h"
 #include "wire/no_op_record.h"
 
 namespace moldau::controller {

@@ -7,8 +7,7 @@
 #include "base/assert.h"
 #include "controller/batches.h"
 #include "raft/quorum_config.h"
-#include "wire/quorum_silence.h"
-#include "wire/session_timeout.h"
+#include "wire/duration_tag.h"
 
 namespace moldau::broker {
 namespace {
@@ -290,8 +289,9 @@ std::optional<wire::BrokerHeartbeatResponse> ControllerDriver::keep_session(
 }
 
 void ControllerDriver::add_session_tags(wire::BrokerHeartbeatResponse& response) const {
-  response.unknown_tags.push_back(wire::quorum_silence_tag(raft_->quorum_silence()));
-  response.unknown_tags.push_back(wire::session_timeout_tag(session_timeout_));
+  response.unknown_tags.push_back(
+      wire::duration_tag(wire::kQuorumSilenceTag, raft_->quorum_silence()));
+  response.unknown_tags.push_back(wire::duration_tag(wire::kSessionTimeoutTag, session_timeout_));
 }
 
 std::optional<wire::ClockVerdict> ControllerDriver::judge_clock(const wire::ClockReport& report) {

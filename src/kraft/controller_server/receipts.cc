@@ -4,20 +4,13 @@
 #include <utility>
 #include <variant>
 
+#include "wire/quorum_tags.h"
+
 namespace moldau::broker {
-namespace {
-
-// Frozen, as is the content.
-constexpr std::uint32_t kReceiptTag = 19'833;
-
-}  // namespace
 
 metadata::Record Receipts::record(const base::Uuid& id, const base::SharedBytes& response) {
-  wire::Writer out;
-  out.uuid(id);
-  if (!response.empty()) out.raw(response.span());
   wire::NoOpRecord no_op;
-  no_op.unknown_tags.push_back(wire::finish_tag(kReceiptTag, out));
+  no_op.unknown_tags.push_back(wire::receipt_body_tag({.id = id, .response = response}));
   return {.record = std::move(no_op), .version = 0};
 }
 
@@ -29,12 +22,10 @@ bool Receipts::may_be_decided(const wire::ForwardId& attempt) const {
 void Receipts::replay(std::span<const metadata::Record> batch, base::Offset last_offset) {
   const auto* no_op = batch.empty() ? nullptr : std::get_if<wire::NoOpRecord>(&batch.back().record);
   if (no_op == nullptr) return;
-  const base::SharedBytes content = wire::tag_content(no_op->unknown_tags, kReceiptTag);
-  if (content.size() < sizeof(base::Uuid)) return;
-  wire::Reader in(content);
+  const auto receipt = wire::receipt_body_in(no_op->unknown_tags);
+  if (!receipt) return;
   // A slice would keep the whole batch in memory.
-  add(in.uuid(), last_offset,
-      base::SharedBytes::copy_of(content.span().subspan(sizeof(base::Uuid))));
+  add(receipt->id, last_offset, base::SharedBytes::copy_of(receipt->response.span()));
 }
 
 void Receipts::add(const base::Uuid& id, base::Offset offset, base::SharedBytes response) {

@@ -12,7 +12,9 @@
 #include <span>
 
 #include "metadata/record.h"
-#include "wire/forward_id.h"
+#include "wire/membership_tags.h"
+#include "wire/reader.h"
+#include "wire/writer.h"
 
 namespace moldau::broker {
 

@@ -2,17 +2,9 @@
 
 #include <algorithm>
 
-#include "base/endian.h"
+#include "wire/quorum_tags.h"
 
 namespace moldau::raft {
-namespace {
-
-// Where the fields start, after the epoch.
-constexpr std::size_t kSpanStart = 4;
-constexpr std::size_t kSpanEnd = 12;
-constexpr std::size_t kSpanBegan = 20;
-
-}  // namespace
 
 void add_span(EpochHistory& history, EpochSpan span, base::Offset limit) {
   span.end = std::min(span.end, limit);
@@ -44,26 +36,30 @@ std::optional<base::Offset> find_conflict(const EpochHistory& ours, const EpochH
 }
 
 void append_history(std::vector<std::byte>& bytes, const EpochHistory& history) {
+  wire::EpochHistoryBody body;
+  body.spans.reserve(history.size());
   for (const EpochSpan& span : history) {
-    bytes.resize(bytes.size() + kEpochSpanBytes);
-    std::byte* const out = &bytes[bytes.size() - kEpochSpanBytes];
-    base::store_be(out, span.epoch.value());
-    base::store_be(out + kSpanStart, span.start.value());
-    base::store_be(out + kSpanEnd, span.end.value());
-    base::store_be(out + kSpanBegan, span.began.value_or(base::Timestamp(-1)).value());
+    body.spans.push_back({.epoch = span.epoch,
+                          .start = span.start,
+                          .end = span.end,
+                          .began = span.began.value_or(base::Timestamp(-1))});
   }
+  const base::SharedBytes encoded =
+      wire::epoch_history_body_tag(wire::kEpochHistoryTag, body).bytes;
+  bytes.insert(bytes.end(), encoded.span().begin(), encoded.span().end());
 }
 
 EpochHistory decode_history(base::Bytes bytes) {
+  if (bytes.empty()) return {};
+  const base::Bytes kept = bytes.first(std::min(bytes.size(), kEpochSpansMax * kEpochSpanBytes));
+  const auto body = wire::epoch_history_body_in(
+      {{.tag = wire::kEpochHistoryTag, .bytes = base::SharedBytes::copy_of(kept)}},
+      wire::kEpochHistoryTag);
+  if (!body) return {};
   EpochHistory history;
-  for (std::size_t i = 0; i < std::min(bytes.size() / kEpochSpanBytes, kEpochSpansMax); ++i) {
-    const std::byte* const in = &bytes[i * kEpochSpanBytes];
-    EpochSpan span{.epoch = base::LeaderEpoch(base::load_be<std::int32_t>(in)),
-                   .start = base::Offset(base::load_be<std::int64_t>(in + kSpanStart)),
-                   .end = base::Offset(base::load_be<std::int64_t>(in + kSpanEnd))};
-    if (const auto began = base::load_be<std::int64_t>(in + kSpanBegan); began >= 0) {
-      span.began = base::Timestamp(began);
-    }
+  for (const auto& [epoch, start, end, began] : body->spans) {
+    EpochSpan span{.epoch = epoch, .start = start, .end = end};
+    if (began.value() >= 0) span.began = began;
     add_span(history, span, span.end);
   }
   return history;

@@ -5,7 +5,6 @@
 // The times in it serve as names and are only compared for equality. Value types; any loop.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -56,13 +55,6 @@ struct Committed {
   Witnessed witnessed;
   friend bool operator==(const Committed&, const Committed&) = default;
 };
-
-// Frozen, as is the content; fields may be appended. See docs/formats.md.
-inline constexpr std::uint32_t kLineageTag = 19'800;
-inline constexpr std::uint32_t kEpochHistoryTag = 19'834;
-inline constexpr std::uint32_t kTestimonyTag = 19'852;
-inline constexpr std::uint32_t kVoterAddressTag = 19'853;
-inline constexpr std::uint32_t kUncommittedEpochsTag = 19'854;
 
 [[nodiscard]] wire::UnknownTags lineage_tags(const std::optional<Lineage>& lineage);
 [[nodiscard]] std::optional<Lineage> lineage_in(const wire::UnknownTags& tags);

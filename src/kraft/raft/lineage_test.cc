@@ -2,6 +2,7 @@
 #include "raft/lineage.h"
 
 #include "raft/internal/test_quorum.h"
+#include "wire/quorum_tags.h"
 #include "wire/tag_content.h"
 
 namespace moldau::raft {
@@ -94,7 +95,7 @@ TEST(Lineage, NamesOnlyAnUnusualListenerOnTheWire) {
     const Lineage lineage{
         .address = ToldAddress{.listener = listener, .at = {.host = "host", .port = 0x4142}}};
     const wire::UnknownTags tags = lineage_tags(lineage);
-    const base::SharedBytes content = wire::tag_content(tags, kVoterAddressTag);
+    const base::SharedBytes content = wire::tag_content(tags, wire::kVoterAddressTag);
     EXPECT_EQ(content.text(), bytes);
     EXPECT_EQ(lineage_in(tags), lineage);
   }

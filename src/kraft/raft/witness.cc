@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "base/endian.h"
+#include "wire/quorum_tags.h"
 
 namespace moldau::raft {
 namespace {
@@ -11,10 +11,6 @@ namespace {
 constexpr unsigned kRestoredFlag = 1;
 constexpr unsigned kJustStartedFlag = 2;
 constexpr unsigned kAcceptsLossFlag = 4;
-
-// Where the fields of a voter start, after its id.
-constexpr std::size_t kProgressEpoch = 4;
-constexpr std::size_t kProgressOffset = 8;
 
 }  // namespace
 
@@ -36,36 +32,28 @@ OffsetAndEpoch Witnessed::furthest() const {
 }
 
 std::vector<std::byte> encode_testimony(const Testimony& testimony) {
-  const auto& progress = testimony.witnessed.progress;
-  std::vector<std::byte> bytes(kTestimonyHeadBytes + (progress.size() * kTestimonyVoterBytes));
-  bytes[0] = static_cast<std::byte>((testimony.witnessed.restored ? kRestoredFlag : 0U) |
-                                    (testimony.just_started ? kJustStartedFlag : 0U) |
-                                    (testimony.accepts_loss ? kAcceptsLossFlag : 0U));
-  bytes[1] = static_cast<std::byte>(progress.size());
-  std::byte* out = bytes.data() + kTestimonyHeadBytes;
-  for (const auto& [voter, reached] : progress) {
-    base::store_be(out, voter.value());
-    base::store_be(out + kProgressEpoch, reached.epoch.value());
-    base::store_be(out + kProgressOffset, reached.offset.value());
-    out += kTestimonyVoterBytes;
+  const unsigned flags = (testimony.witnessed.restored ? kRestoredFlag : 0U) |
+                         (testimony.just_started ? kJustStartedFlag : 0U) |
+                         (testimony.accepts_loss ? kAcceptsLossFlag : 0U);
+  wire::TestimonyBody body{.flags = static_cast<std::uint8_t>(flags)};
+  body.voters.reserve(testimony.witnessed.progress.size());
+  for (const auto& [voter, reached] : testimony.witnessed.progress) {
+    body.voters.push_back({.voter = voter, .epoch = reached.epoch, .end = reached.offset});
   }
-  return bytes;
+  const base::SharedBytes encoded = wire::testimony_body_tag(body).bytes;
+  return {encoded.span().begin(), encoded.span().end()};
 }
 
 std::optional<Testimony> decode_testimony(base::Bytes bytes) {
-  if (bytes.size() < kTestimonyHeadBytes) return std::nullopt;
-  const auto flags = std::to_integer<unsigned>(bytes[0]);
-  const auto count = std::to_integer<std::size_t>(bytes[1]);
-  if (bytes.size() < kTestimonyHeadBytes + (count * kTestimonyVoterBytes)) return std::nullopt;
+  const auto body = wire::testimony_body_in(
+      {{.tag = wire::kTestimonyTag, .bytes = base::SharedBytes::copy_of(bytes)}});
+  if (!body) return std::nullopt;
+  const unsigned flags = body->flags;
   Testimony testimony{.witnessed = {.restored = (flags & kRestoredFlag) != 0},
                       .just_started = (flags & kJustStartedFlag) != 0,
                       .accepts_loss = (flags & kAcceptsLossFlag) != 0};
-  for (std::size_t i = 0; i < count; ++i) {
-    const std::byte* const in = bytes.data() + kTestimonyHeadBytes + (i * kTestimonyVoterBytes);
-    testimony.witnessed.raise(
-        base::BrokerId(base::load_be<std::int32_t>(in)),
-        {.offset = base::Offset(base::load_be<std::int64_t>(in + kProgressOffset)),
-         .epoch = base::LeaderEpoch(base::load_be<std::int32_t>(in + kProgressEpoch))});
+  for (const auto& [voter, epoch, end] : body->voters) {
+    testimony.witnessed.raise(voter, {.offset = end, .epoch = epoch});
   }
   return testimony;
 }

@@ -2,30 +2,11 @@
 #include "peers/marker_fence.h"
 
 #include <algorithm>
-#include <array>
-
-#include "base/endian.h"
 
 namespace moldau::broker {
-namespace {
-
-constexpr std::size_t kStampFieldBytes = sizeof(std::uint64_t);
-
-}  // namespace
-
-std::optional<MarkerStamp> marker_stamp_in(const wire::UnknownTags& tags) {
-  const auto found = std::ranges::find(tags, kMarkerStampTag, &wire::UnknownTag::tag);
-  if (found == tags.end() || found->bytes.size() != 2 * kStampFieldBytes) return std::nullopt;
-  const std::byte* bytes = found->bytes.data();
-  return MarkerStamp{.sender = base::load_be<std::uint64_t>(bytes),
-                     .given_up = base::load_be<std::uint64_t>(bytes + kStampFieldBytes)};
-}
 
 wire::UnknownTag MarkerFence::stamp(base::BrokerId leader) {
-  std::array<std::byte, 2 * kStampFieldBytes> bytes{};
-  base::store_be(bytes.data(), sender_);
-  base::store_be(bytes.data() + kStampFieldBytes, given_up_[leader]);
-  return {.tag = kMarkerStampTag, .bytes = base::SharedBytes::copy_of(bytes)};
+  return wire::marker_stamp_tag({.sender = sender_, .given_up = given_up_[leader]});
 }
 
 bool MarkerFence::admit(const MarkerStamp& stamp) {

@@ -8,21 +8,13 @@
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <optional>
 
 #include "base/ids.h"
-#include "wire/unknown_tag.h"
+#include "wire/replication_tags.h"
 
 namespace moldau::broker {
 
-// Frozen, as is the content: the two fields of MarkerStamp, each a UINT64.
-inline constexpr std::uint32_t kMarkerStampTag = 19'820;
-
-struct MarkerStamp {
-  std::uint64_t sender = 0;  // random, for one loop of one process
-  std::uint64_t given_up = 0;
-};
-[[nodiscard]] std::optional<MarkerStamp> marker_stamp_in(const wire::UnknownTags& tags);
+using wire::MarkerStamp;
 
 class MarkerFence {
  public:

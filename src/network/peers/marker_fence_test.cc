@@ -3,11 +3,13 @@
 
 #include <gtest/gtest.h>
 
+#include "wire/replication_tags.h"
+
 namespace moldau::broker {
 namespace {
 
 MarkerStamp stamp_for(MarkerFence& sender, std::int32_t leader) {
-  return marker_stamp_in({sender.stamp(base::BrokerId(leader))}).value_or(MarkerStamp{});
+  return wire::marker_stamp_in({sender.stamp(base::BrokerId(leader))}).value_or(MarkerStamp{});
 }
 
 TEST(MarkerFence, RejectsARequestThatArrivesAfterItsRetry) {
@@ -34,8 +36,9 @@ TEST(MarkerFence, ForgetsTheSenderThatGaveUpLongestAgo) {
 }
 
 TEST(MarkerFence, IgnoresAMalformedStamp) {
-  EXPECT_FALSE(marker_stamp_in({}));
-  EXPECT_FALSE(marker_stamp_in({wire::UnknownTag{.tag = kMarkerStampTag, .bytes = {}}}));
+  EXPECT_FALSE(wire::marker_stamp_in({}));
+  EXPECT_FALSE(
+      wire::marker_stamp_in({wire::UnknownTag{.tag = wire::kMarkerStampTag, .bytes = {}}}));
 }
 
 }  // namespace

@@ -17,7 +17,7 @@
 #include "rt/net.h"
 #include "rt/stop.h"
 #include "wire/api_key.h"
-#include "wire/forward_id.h"
+#include "wire/membership_tags.h"
 
 namespace moldau::tunnel {
 struct Opening;

@@ -18,9 +18,6 @@ namespace moldau::config {
 // The ConfigRecord that holds the text. Its resource has no name.
 inline constexpr std::int8_t kEraResourceType = 111;
 inline constexpr std::string_view kEraKey = "era";
-// On AllocateProducerIds, which then allocates nothing: the text that the metadata must have, a
-// line feed, and the text that replaces it.
-inline constexpr std::uint32_t kEraChangeTag = 19'931;
 
 struct Era {
   base::Uuid chain;  // a random id that a cluster shares with all copies of its disks

@@ -16,7 +16,7 @@ inline constexpr auto kEraResource = static_cast<ResourceType>(config::kEraResou
 
 // This key, stored beside the era, says whether the cluster's disks may be a copy of a stopped
 // cluster's. Its three values below are frozen. A broker may send one of them in place of the next
-// era in config::kEraChangeTag.
+// era in wire::kEraChangeTag.
 inline constexpr std::string_view kDoubtKey = "doubt";
 inline constexpr std::string_view kNoDoubt = "none";
 // A broker's disk or address has changed, so it may be a copy. The cluster's next step, an update

@@ -8,14 +8,12 @@
 #include <string_view>
 
 #include "metadata/image.h"
-#include "wire/tag_content.h"
+#include "wire/login_tags.h"
 
 namespace moldau::metadata {
 
 // Of ConfigRecords with the group's name and the setting's key (frozen).
 inline constexpr std::int8_t kLetterAuthorsResourceType = 114;
-// In a setting of both kinds of AlterConfigs, and of a VisitSource response (frozen).
-inline constexpr std::uint32_t kLetterAuthorTag = 19'863;
 
 [[nodiscard]] inline ConfigValues letter_authors(const Image& image, std::string_view group) {
   return image.configs(static_cast<ResourceType>(kLetterAuthorsResourceType), group);
@@ -23,11 +21,11 @@ inline constexpr std::uint32_t kLetterAuthorTag = 19'863;
 
 [[nodiscard]] inline wire::UnknownTags letter_author_tags(std::string_view author) {
   if (author.empty()) return {};
-  return {{.tag = kLetterAuthorTag, .bytes = base::SharedBytes::copy_of(author)}};
+  return {{.tag = wire::kLetterAuthorTag, .bytes = base::SharedBytes::copy_of(author)}};
 }
 
 [[nodiscard]] inline std::string letter_author_in(const wire::UnknownTags& tags) {
-  return std::string(wire::tag_content(tags, kLetterAuthorTag).text());
+  return std::string(wire::tag_content(tags, wire::kLetterAuthorTag).text());
 }
 
 }  // namespace moldau::metadata

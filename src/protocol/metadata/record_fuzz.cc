@@ -8,13 +8,14 @@
 #include "metadata/delta.h"
 #include "metadata/rack_tags.h"
 #include "metadata/record.h"
+#include "wire/admin_tags.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using moldau::base::SharedBytes;
   using moldau::metadata::Delta;
   const auto bytes = SharedBytes::copy_of(std::as_bytes(std::span(data, size)));
   using moldau::metadata::controller_racks_in;
-  const auto racks = controller_racks_in({{moldau::metadata::kControllerRacksTag, bytes}});
+  const auto racks = controller_racks_in({{moldau::wire::kControllerRacksTag, bytes}});
   ASSERT(racks.size() <= size);
   const auto record = moldau::metadata::decode_record(bytes);
   if (!record) {

@@ -2,42 +2,36 @@
 // tells `moldau cluster elect` why no replica of a partition leads. Pure; any loop.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
 #include <map>
+#include <utility>
 
 #include "metadata/replica_status.h"
-#include "wire/tag_content.h"
+#include "wire/admin_tags.h"
 
 namespace moldau::metadata {
-
-// Frozen, as is the content.
-inline constexpr std::uint32_t kReplicaStatusTag = 19'811;
 
 using ReplicaStatuses = std::map<base::BrokerId, ReplicaStatus>;
 
 [[nodiscard]] inline wire::UnknownTag replica_status_tag(const Image& image,
                                                          const Partition& partition) {
-  wire::Writer out;
+  wire::ReplicaStatusBody body;
   for (const base::BrokerId broker : partition.replicas) {
     const ReplicaStatus status = status_of(image, partition, broker);
-    out.i32(broker.value());
-    out.i8(static_cast<std::int8_t>(status.records));
-    out.i8(static_cast<std::int8_t>(status.presence));
+    body.replicas.push_back({.broker = broker,
+                             .records = std::to_underlying(status.records),
+                             .presence = std::to_underlying(status.presence)});
   }
-  return wire::finish_tag(kReplicaStatusTag, out);
+  return wire::replica_status_body_tag(body);
 }
 
 // Without the replicas whose status only a later release knows.
 [[nodiscard]] inline ReplicaStatuses replica_statuses_in(const wire::UnknownTags& tags) {
-  constexpr std::size_t kEntryBytes = 6;
-  const base::SharedBytes content = wire::tag_content(tags, kReplicaStatusTag);
-  wire::Reader in(content);
+  const auto body = wire::replica_status_body_in(tags);
+  if (!body) return {};
   ReplicaStatuses statuses;
-  while (in.remaining() >= kEntryBytes) {
-    const base::BrokerId broker(in.i32());
-    const ReplicaStatus status{.records = static_cast<Records>(in.i8()),
-                               .presence = static_cast<Presence>(in.i8())};
+  for (const auto& [broker, records, presence] : body->replicas) {
+    const ReplicaStatus status{.records = static_cast<Records>(records),
+                               .presence = static_cast<Presence>(presence)};
     if (status.records > Records::kLost || status.presence > Presence::kFenced) continue;
     statuses[broker] = status;
   }

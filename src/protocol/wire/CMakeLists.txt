@@ -17,5 +17,8 @@ file(GLOB hand_written *.cc internal/*.cc)
 # The table of all messages wants to see none of their structs.
 set_source_files_properties(${hand_written} ${PROJECT_BINARY_DIR}/generated/wire/registry_table.cc
                             PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# The codecs of our tagged fields share nothing with those of messages.
+set_source_files_properties(${wire_dir}/tag_codecs.cc ${wire_dir}/tag_table.cc
+                            PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 list(FILTER hand_written EXCLUDE REGEX "_(test|fuzz|bench)\\.cc$")
 compile_apart(wire hand_written ${hand_written})

@@ -5,28 +5,19 @@
 
 #include <cstdint>
 #include <optional>
-#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/ids.h"
-#include "wire/tag_content.h"
+#include "wire/balancing_tags.h"
 
 namespace moldau::wire {
-
-// Frozen, as is the content. A later release may append to it.
-inline constexpr std::uint32_t kBalanceStatusTag = 20'122;
 
 struct BalanceStatus {
   // It is kBlocked exactly when there are obstacles. Other moves may run meanwhile.
   enum class State : std::uint8_t { kOff = 0, kIdle = 1, kMoving = 2, kBlocked = 3 };
-  struct Obstacle {
-    std::string what;
-    std::string fix;
-
-    friend bool operator==(const Obstacle&, const Obstacle&) = default;
-  };
+  using Obstacle = BalanceObstacle;
 
   State state = State::kOff;
   std::vector<Obstacle> obstacles = {};
@@ -44,34 +35,21 @@ struct BalanceStatus {
 }
 
 [[nodiscard]] inline UnknownTag balance_status_tag(const BalanceStatus& status) {
-  Writer out;
-  out.i8(static_cast<std::int8_t>(status.state));
-  out.array(status.obstacles.size(), true);
-  for (const BalanceStatus::Obstacle& obstacle : status.obstacles) {
-    out.error_message(obstacle.what, true);
-    out.error_message(obstacle.fix, true);
-  }
-  for (const auto* brokers : {&status.dead_brokers, &status.brokers_with_dead_directory}) {
-    out.array(brokers->size(), true);
-    for (const base::BrokerId broker : *brokers) out.i32(broker.value());
-  }
-  return finish_tag(kBalanceStatusTag, out);
+  return balance_status_body_tag(
+      {.state = std::to_underlying(status.state),
+       .obstacles = status.obstacles,
+       .dead_brokers = status.dead_brokers,
+       .brokers_with_dead_directory = status.brokers_with_dead_directory});
 }
 
 [[nodiscard]] inline std::optional<BalanceStatus> balance_status_in(const UnknownTags& tags) {
-  Reader in(tag_content(tags, kBalanceStatusTag));
-  BalanceStatus status{.state = static_cast<BalanceStatus::State>(in.i8())};
-  for (std::size_t left = in.array(true, false).value_or(0); left > 0 && in.ok(); --left) {
-    status.obstacles.push_back({.what = std::string(in.string(true, false).value_or("")),
-                                .fix = std::string(in.string(true, false).value_or(""))});
-  }
-  for (auto* brokers : {&status.dead_brokers, &status.brokers_with_dead_directory}) {
-    for (std::size_t left = in.array(true, false).value_or(0); left > 0 && in.ok(); --left) {
-      brokers->emplace_back(in.i32());
-    }
-  }
-  if (!in.ok() || status.state > BalanceStatus::State::kBlocked) return std::nullopt;
-  return status;
+  auto body = balance_status_body_in(tags);
+  if (!body || body->state > std::to_underlying(BalanceStatus::State::kBlocked))
+    return std::nullopt;
+  return BalanceStatus{.state = static_cast<BalanceStatus::State>(body->state),
+                       .obstacles = std::move(body->obstacles),
+                       .dead_brokers = std::move(body->dead_brokers),
+                       .brokers_with_dead_directory = std::move(body->brokers_with_dead_directory)};
 }
 
 }  // namespace moldau::wire

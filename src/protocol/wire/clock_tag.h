@@ -3,29 +3,21 @@
 // nor reads it. Pure; any loop.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "wire/tag_content.h"
+#include "wire/quorum_tags.h"
 
 namespace moldau::wire {
 
-// Frozen, as are the contents. A reader ignores bytes behind a report.
-inline constexpr std::uint32_t kClockTag = 19'835;
-inline constexpr std::uint32_t kClockBoundsTag = 19'836;  // beside a verdict
 // No sum of two such times overflows.
 inline constexpr base::Timestamp kClockTimeMax{std::int64_t{1} << 60};
 
-struct ClockReport {
-  base::BrokerId node = base::kNoBroker;
-  base::Timestamp time{0};
-  std::int64_t ticket = -1;  // of the last verdict
-  bool wrong = false;        // the node's health says that its clock is in doubt
-};
+using ClockReport = ClockReportBody;
 
 struct ClockVerdict {
   enum class Kind : std::uint8_t {
@@ -46,63 +38,42 @@ struct ClockVerdict {
 };
 
 [[nodiscard]] inline UnknownTag clock_tag(const ClockReport& report) {
-  Writer out;
-  out.i32(report.node.value());
-  out.i64(report.time.value());
-  out.i64(report.ticket);
-  out.i8(report.wrong ? 1 : 0);
-  return finish_tag(kClockTag, out);
+  return clock_report_body_tag(report);
 }
 
 [[nodiscard]] inline UnknownTag clock_tag(const ClockVerdict& verdict) {
-  Writer out;
-  out.i8(static_cast<std::int8_t>(verdict.kind));
-  out.i64(verdict.time.value());
-  out.i64(verdict.ticket);
-  for (const base::BrokerId node : verdict.wrong_controllers) out.i32(node.value());
-  return finish_tag(kClockTag, out);
+  return clock_verdict_body_tag({.verdict = std::to_underlying(verdict.kind),
+                                 .time = verdict.time,
+                                 .ticket = verdict.ticket,
+                                 .wrong_controllers = verdict.wrong_controllers});
 }
 
 [[nodiscard]] inline UnknownTag clock_bounds_tag(const ClockVerdict& verdict) {
-  Writer out;
-  out.i64(verdict.reached.value());
-  out.i64(verdict.slowest.value());
-  return finish_tag(kClockBoundsTag, out);
+  return clock_bounds_body_tag({.reached = verdict.reached, .slowest = verdict.slowest});
 }
 
 [[nodiscard]] inline std::optional<ClockReport> clock_report_in(const UnknownTags& tags) {
-  constexpr std::size_t kBytes = 4 + 8 + 8 + 1;
-  const base::SharedBytes content = tag_content(tags, kClockTag);
-  if (content.size() < kBytes) return std::nullopt;
-  Reader in(content);
-  const ClockReport report{.node = base::BrokerId(in.i32()),
-                           .time = base::Timestamp(in.i64()),
-                           .ticket = in.i64(),
-                           .wrong = in.i8() != 0};
-  if (report.time < base::Timestamp(0) || report.time > kClockTimeMax) return std::nullopt;
+  const auto report = clock_report_body_in(tags);
+  if (!report || report->time < base::Timestamp(0) || report->time > kClockTimeMax)
+    return std::nullopt;
   return report;
 }
 
 // Nothing when the controller does not judge clocks. A verdict that makes no sense is kNone.
 [[nodiscard]] inline std::optional<ClockVerdict> clock_verdict_in(const UnknownTags& tags) {
-  constexpr std::size_t kBytes = 1 + 8 + 8;
-  const base::SharedBytes content = tag_content(tags, kClockTag);
-  if (content.size() < kBytes) return std::nullopt;
-  Reader in(content);
-  ClockVerdict verdict{.kind = static_cast<ClockVerdict::Kind>(in.i8()),
-                       .time = base::Timestamp(in.i64()),
-                       .ticket = in.i64()};
-  if (const base::SharedBytes more = tag_content(tags, kClockBoundsTag); more.size() >= 8 + 8) {
-    Reader bounds(more);
-    verdict.reached = base::Timestamp(bounds.i64());
-    verdict.slowest = base::Timestamp(bounds.i64());
-  }
-  if (verdict.kind > ClockVerdict::Kind::kAgreed) return ClockVerdict{};
-  for (const base::Timestamp time : {verdict.time, verdict.reached, verdict.slowest}) {
+  auto body = clock_verdict_body_in(tags);
+  if (!body) return std::nullopt;
+  if (body->verdict > std::to_underlying(ClockVerdict::Kind::kAgreed)) return ClockVerdict{};
+  const auto [reached, slowest] = clock_bounds_body_in(tags).value_or(ClockBoundsBody());
+  for (const base::Timestamp time : {body->time, reached, slowest}) {
     if (time < base::Timestamp(0) || time > kClockTimeMax) return ClockVerdict{};
   }
-  while (in.remaining() >= sizeof(std::int32_t)) verdict.wrong_controllers.emplace_back(in.i32());
-  return verdict;
+  return ClockVerdict{.kind = static_cast<ClockVerdict::Kind>(body->verdict),
+                      .time = body->time,
+                      .ticket = body->ticket,
+                      .wrong_controllers = std::move(body->wrong_controllers),
+                      .reached = reached,
+                      .slowest = slowest};
 }
 
 }  // namespace moldau::wire

@@ -1,17 +1,15 @@
-// A tagged field that holds a duration: milliseconds as a UINT32, rounded up. Pure; any loop.
+// The tagged fields of BrokerHeartbeat that hold a duration, in milliseconds that are rounded up.
+// wire/membership_tags.h says what each one means. Pure; any loop.
 #pragma once
 
 #include <algorithm>
-#include <array>
 #include <chrono>
-#include <cstddef>
 #include <cstdint>
 #include <limits>
+#include <optional>
 
-#include "base/bytes.h"
-#include "base/endian.h"
 #include "base/time.h"
-#include "wire/unknown_tag.h"
+#include "wire/membership_tags.h"
 
 namespace moldau::wire {
 
@@ -19,16 +17,19 @@ namespace moldau::wire {
   const auto milliseconds =
       std::clamp<std::int64_t>(std::chrono::ceil<std::chrono::milliseconds>(duration).count(), 0,
                                std::numeric_limits<std::uint32_t>::max());
-  std::array<std::byte, sizeof(std::uint32_t)> bytes{};
-  base::store_be(bytes.data(), static_cast<std::uint32_t>(milliseconds));
-  return {.tag = tag, .bytes = base::SharedBytes::copy_of(bytes)};
+  return duration_body_tag(tag, {.milliseconds = static_cast<std::uint32_t>(milliseconds)});
 }
 
-// Zero when the field is missing or malformed.
+// Returns zero if the field is missing or malformed.
 [[nodiscard]] inline base::Duration duration_in(const UnknownTags& tags, std::uint32_t tag) {
-  const auto found = std::ranges::find(tags, tag, &UnknownTag::tag);
-  if (found == tags.end() || found->bytes.size() != sizeof(std::uint32_t)) return {};
-  return std::chrono::milliseconds(base::load_be<std::uint32_t>(found->bytes.data()));
+  const DurationBody body = duration_body_in(tags, tag).value_or(DurationBody());
+  return std::chrono::milliseconds(body.milliseconds);
+}
+
+// Returns nothing if the controller sends no usable timeout.
+[[nodiscard]] inline std::optional<base::Duration> session_timeout_in(const UnknownTags& tags) {
+  const base::Duration timeout = duration_in(tags, kSessionTimeoutTag);
+  return timeout == base::Duration() ? std::nullopt : std::optional(timeout);
 }
 
 }  // namespace moldau::wire

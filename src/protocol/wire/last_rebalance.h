@@ -3,9 +3,7 @@
 // numbers its own fields from 0 and ignores this one. Pure; any loop.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,12 +11,10 @@
 #include "base/bytes.h"
 #include "base/number_text.h"
 #include "base/time.h"
-#include "wire/unknown_tag.h"
+#include "wire/group_tags.h"
 
 namespace moldau::wire {
 
-// Frozen, as is the content: milliseconds since 1970 in decimal, a blank, and the reason.
-inline constexpr std::uint32_t kLastRebalanceTag = 19'792;
 // Reasons name members, whose ids their clients choose.
 inline constexpr std::size_t kRebalanceReasonBytesMax = 512;
 
@@ -38,7 +34,7 @@ struct LastRebalance {
 }
 
 [[nodiscard]] inline bool asks_for_last_rebalance(const UnknownTags& tags) {
-  return std::ranges::find(tags, kLastRebalanceTag, &UnknownTag::tag) != tags.end();
+  return has_tag(tags, kLastRebalanceTag);
 }
 
 [[nodiscard]] inline UnknownTag to_tag(const LastRebalance& last) {
@@ -47,9 +43,8 @@ struct LastRebalance {
 }
 
 [[nodiscard]] inline std::optional<LastRebalance> last_rebalance_in(const UnknownTags& tags) {
-  const auto found = std::ranges::find(tags, kLastRebalanceTag, &UnknownTag::tag);
-  if (found == tags.end()) return std::nullopt;
-  const std::string_view text = base::as_text(found->bytes.span());
+  const base::SharedBytes content = tag_content(tags, kLastRebalanceTag);
+  const std::string_view text = content.text();
   const std::size_t blank = text.find(' ');
   const auto at = base::leading_integer(text);
   if (blank == std::string_view::npos || !at) return std::nullopt;

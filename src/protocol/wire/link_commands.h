@@ -69,10 +69,6 @@ inline constexpr std::string_view kCopiesAccess = "copies.access";
 }
 }  // namespace link_setting
 
-// On a topic of VisitSource, without content: the link begins to copy it, or begins again. The
-// source's audit trail says so.
-inline constexpr std::uint32_t kCopyingBeginsTag = 19'880;
-
 // What a link does with a topic.
 namespace link_word {
 inline constexpr std::string_view kStarting = "starting";

@@ -3,19 +3,15 @@
 // neither sends nor reads them. Pure; any loop.
 #pragma once
 
-#include <algorithm>
 #include <compare>
 #include <cstdint>
 #include <optional>
 
 #include "base/ids.h"
-#include "wire/tag_content.h"
+#include "wire/admin_tags.h"
 
 namespace moldau::wire {
 
-// Frozen, as are the contents. The first is empty in a request.
-inline constexpr std::uint32_t kLogEndTag = 19'850;
-inline constexpr std::uint32_t kDesignatedLeaderTag = 19'851;
 // A controller that would pass over the tag, and elect another replica, refuses this type.
 inline constexpr std::int8_t kDesignatedElection = 109;
 
@@ -33,36 +29,28 @@ struct ReplicaLogEnd {
 };
 
 [[nodiscard]] inline bool asks_for_log_ends(const UnknownTags& tags) {
-  return std::ranges::find(tags, kLogEndTag, &UnknownTag::tag) != tags.end();
+  return has_tag(tags, kLogEndTag);
 }
 
 [[nodiscard]] inline UnknownTag log_end_tag(const ReplicaLogEnd& log) {
-  Writer out;
-  out.i32(log.broker.value());
-  out.i32(log.end.last_epoch.value());
-  out.i64(log.end.offset.value());
-  return finish_tag(kLogEndTag, out);
+  return log_end_body_tag(
+      {.broker = log.broker, .last_epoch = log.end.last_epoch, .end = log.end.offset});
 }
 
 [[nodiscard]] inline std::optional<ReplicaLogEnd> log_end_in(const UnknownTags& tags) {
-  const base::SharedBytes content = tag_content(tags, kLogEndTag);
-  if (content.size() < (2 * sizeof(std::int32_t)) + sizeof(std::int64_t)) return std::nullopt;
-  Reader in(content);
-  return ReplicaLogEnd{
-      .broker = base::BrokerId(in.i32()),
-      .end = {.last_epoch = base::LeaderEpoch(in.i32()), .offset = base::Offset(in.i64())}};
+  const auto body = log_end_body_in(tags);
+  if (!body) return std::nullopt;
+  return ReplicaLogEnd{.broker = body->broker,
+                       .end = {.last_epoch = body->last_epoch, .offset = body->end}};
 }
 
 [[nodiscard]] inline UnknownTag designated_leader_tag(base::BrokerId broker) {
-  Writer out;
-  out.i32(broker.value());
-  return finish_tag(kDesignatedLeaderTag, out);
+  return designated_leader_body_tag({.broker = broker});
 }
 
 [[nodiscard]] inline std::optional<base::BrokerId> designated_leader_in(const UnknownTags& tags) {
-  const base::SharedBytes content = tag_content(tags, kDesignatedLeaderTag);
-  if (content.size() < sizeof(std::int32_t)) return std::nullopt;
-  return base::BrokerId(Reader(content).i32());
+  const auto body = designated_leader_body_in(tags);
+  return body ? std::optional(body->broker) : std::nullopt;
 }
 
 }  // namespace moldau::wire

@@ -3,21 +3,16 @@
 // ones, and leaves them out if it is the same. Kafka neither sends nor reads it. Pure; any loop.
 #pragma once
 
-#include <algorithm>
-#include <cstdint>
 #include <optional>
 
 #include "base/bytes.h"
-#include "wire/unknown_tag.h"
+#include "wire/group_tags.h"
 
 namespace moldau::wire {
 
-// Frozen.
-inline constexpr std::uint32_t kOffsetsDigestTag = 19'890;
-
 [[nodiscard]] inline std::optional<base::SharedBytes> offsets_digest_in(const UnknownTags& tags) {
-  const auto found = std::ranges::find(tags, kOffsetsDigestTag, &UnknownTag::tag);
-  return found == tags.end() ? std::nullopt : std::optional(found->bytes);
+  if (!has_tag(tags, kOffsetsDigestTag)) return std::nullopt;
+  return tag_content(tags, kOffsetsDigestTag);
 }
 
 }  // namespace moldau::wire

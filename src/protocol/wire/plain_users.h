@@ -2,49 +2,28 @@
 // the node's PLAIN users, which the same field of the response lists. Kafka ignores it. Any loop.
 #pragma once
 
-#include <cstdint>
-#include <string>
+#include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "base/bytes.h"
+#include "wire/login_tags.h"
 #include "wire/reader.h"
-#include "wire/writer.h"
 
 namespace moldau::wire {
 
-inline constexpr std::uint32_t kPlainUsersTag = 19'860;  // frozen
-
-struct PlainUser {
-  std::string name;
-  std::string listener;
-  std::string source;  // the setting that holds the password, in words
-};
-
+// Returns no bytes if a string is too long for the protocol.
 [[nodiscard]] inline base::SharedBytes plain_users_field(const std::vector<PlainUser>& users) {
-  Writer out;
-  out.i32(static_cast<std::int32_t>(users.size()));
-  for (const PlainUser& user : users) {
-    out.string(user.name, true);
-    out.string(user.listener, true);
-    out.string(user.source, true);
+  for (const auto& [name, listener, source] : users) {
+    if (std::max({name.size(), listener.size(), source.size()}) > kStringBytesMax) return {};
   }
-  return out.finish().value_or(base::ByteChain()).flatten();
+  return plain_users_body_tag({.users = users}).bytes;
 }
 
-// Those before the first that is malformed.
+// Returns the users before the first malformed one.
 [[nodiscard]] inline std::vector<PlainUser> plain_users_in(base::SharedBytes field) {
-  Reader in(std::move(field));
-  std::vector<PlainUser> users;
-  for (std::int32_t left = in.i32(); left > 0; --left) {
-    PlainUser user;
-    user.name = in.string(true, false).value_or("");
-    user.listener = in.string(true, false).value_or("");
-    user.source = in.string(true, false).value_or("");
-    if (!in.ok()) break;
-    users.push_back(std::move(user));
-  }
-  return users;
+  const UnknownTags tags{{.tag = kPlainUsersTag, .bytes = std::move(field)}};
+  return plain_users_body_in(tags).value_or(PlainUsersBody()).users;
 }
 
 }  // namespace moldau::wire

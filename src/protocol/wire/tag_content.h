@@ -1,21 +1,14 @@
-// Writes and finds tagged fields of our own. Pure; any loop.
+// Finds tagged fields of our own. schema/own/tags declares them, and wire/SUBJECT_tags.h has their
+// numbers and codecs. Pure; any loop.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 
-#include "base/assert.h"
-#include "wire/reader.h"
+#include "base/bytes.h"
 #include "wire/unknown_tag.h"
-#include "wire/writer.h"
 
 namespace moldau::wire {
-
-[[nodiscard]] inline UnknownTag finish_tag(std::uint32_t tag, Writer& content) {
-  auto bytes = content.finish();
-  ASSERT(bytes.has_value());
-  return {.tag = tag, .bytes = bytes->flatten()};
-}
 
 [[nodiscard]] inline bool has_tag(const UnknownTags& tags, std::uint32_t tag) {
   return std::ranges::find(tags, tag, &UnknownTag::tag) != tags.end();

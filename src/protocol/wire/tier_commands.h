@@ -1,15 +1,8 @@
 // The words of ManageTier that both a broker and its client know (frozen). Pure; any loop.
 #pragma once
 
-#include <algorithm>
-#include <array>
 #include <cstdint>
 #include <string_view>
-
-#include "base/bytes.h"
-#include "base/endian.h"
-#include "base/ids.h"
-#include "wire/unknown_tag.h"
 
 namespace moldau::wire {
 
@@ -43,22 +36,5 @@ inline constexpr std::string_view kNote = "note";
 inline constexpr std::string_view kRemove = "remove";
 inline constexpr std::string_view kGiveUp = "give-up";
 }  // namespace tier_word
-
-// On AllocateProducerIds, with an int64: the block shall begin no lower.
-inline constexpr std::uint32_t kLowestProducerIdTag = 19'930;
-
-[[nodiscard]] inline UnknownTag lowest_producer_id_tag(base::ProducerId lowest) {
-  std::array<std::byte, sizeof(std::int64_t)> bytes{};
-  base::store_be(bytes.data(), lowest.value());
-  return {.tag = kLowestProducerIdTag, .bytes = base::SharedBytes::copy_of(bytes)};
-}
-
-[[nodiscard]] inline base::ProducerId lowest_producer_id_in(const UnknownTags& tags) {
-  const auto found = std::ranges::find(tags, kLowestProducerIdTag, &UnknownTag::tag);
-  if (found == tags.end() || found->bytes.size() != sizeof(std::int64_t)) {
-    return base::ProducerId(0);
-  }
-  return base::ProducerId(base::load_be<std::int64_t>(found->bytes.data()));
-}
 
 }  // namespace moldau::wire

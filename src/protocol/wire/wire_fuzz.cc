@@ -1,5 +1,6 @@
 // Input: two bytes of message, one of version, then the message. Whatever decodes must print, and
-// what it encodes to must decode and encode to the same again.
+// what it encodes to must decode and encode to the same again. The same bytes also go through
+// the codec of one of our tagged fields.
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -8,6 +9,7 @@
 #include "wire/printer.h"
 #include "wire/reader.h"
 #include "wire/registry.h"
+#include "wire/tag_table.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace moldau;
@@ -18,6 +20,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto version = static_cast<std::int16_t>(info.min_version + data[2] % versions);
   const auto bytes = base::SharedBytes::copy_of(
       std::string_view(reinterpret_cast<const char*>(data) + 3, size - 3));
+
+  const auto codecs = wire::all_tag_codecs();
+  const wire::TagCodec& codec = codecs[data[1] % codecs.size()];
+  if (const auto tag = codec.recode({{.tag = codec.tag, .bytes = bytes}})) {
+    ASSERT(codec.recode({*tag}) == tag);
+  }
 
   wire::Reader in(bytes);
   const auto once = info.recode(in, version);

@@ -13,6 +13,7 @@
 #include "survey/rack_verdict.h"
 #include "web/internal/ask.h"
 #include "web/internal/views.h"
+#include "wire/admin_tags.h"
 #include "wire/describe_configs_request.h"
 #include "wire/describe_log_dirs_request.h"
 
@@ -351,7 +352,7 @@ std::pair<std::int64_t, std::int64_t> bytes_of_move(const client::OngoingReassig
 rt::Task<> add_balancing(Call* call, json::object* document, NotSeen* not_seen) {
   wire::DescribeLogDirsRequest request;
   request.topics.emplace();
-  request.unknown_tags.push_back({.tag = broker::kHealthTag, .bytes = {}});
+  request.unknown_tags.push_back({.tag = wire::kHealthTag, .bytes = {}});
   const auto response = co_await call->cluster->call_any<wire::DescribeLogDirsResponse>(
       std::move(request), call->cluster->default_deadline());
   json::value state;

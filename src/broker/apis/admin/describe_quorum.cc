@@ -8,6 +8,7 @@
 #include "apis/health.h"
 #include "metadata/controller_racks.h"
 #include "metadata/rack_tags.h"
+#include "wire/admin_tags.h"
 #include "wire/clock_tag.h"
 
 namespace moldau::broker {
@@ -46,7 +47,7 @@ rt::Task<wire::DescribeQuorumResponse> handle_describe_quorum(ApiContext* shard,
     }
     if (health != Health()) {
       described.unknown_tags.push_back(
-          {.tag = kHealthTag, .bytes = base::SharedBytes::copy_of(health.encode())});
+          {.tag = wire::kHealthTag, .bytes = base::SharedBytes::copy_of(health.encode())});
     }
     const metadata::NodeRacks racks = metadata::controller_racks(*shard->image());
     if (!racks.empty()) described.unknown_tags.push_back(metadata::controller_racks_tag(racks));

@@ -13,6 +13,7 @@
 #include "apis/feature.h"
 #include "apis/handlers.h"
 #include "rt/call_all.h"
+#include "wire/admin_tags.h"
 #include "wire/log_end.h"
 
 namespace moldau::broker {
@@ -62,7 +63,7 @@ rt::Task<std::vector<DirectoryState>> directories(BrokerServices& broker) {
 }
 
 rt::Task<wire::UnknownTags> health_tags(BrokerServices* broker, std::string health) {
-  wire::UnknownTags tags{{.tag = kHealthTag, .bytes = base::SharedBytes::copy_of(health)}};
+  wire::UnknownTags tags{{.tag = wire::kHealthTag, .bytes = base::SharedBytes::copy_of(health)}};
   for (const auto& feature : broker->features()) feature->add_beside_health(tags);
   co_return tags;
 }
@@ -97,7 +98,7 @@ rt::Task<wire::DescribeLogDirsResponse> handle_describe_log_dirs(
     co_return response;
   }
   BrokerServices& broker = shard.broker();
-  if (std::ranges::find(request.unknown_tags, kHealthTag, &wire::UnknownTag::tag) !=
+  if (std::ranges::find(request.unknown_tags, wire::kHealthTag, &wire::UnknownTag::tag) !=
       request.unknown_tags.end()) {
     const Health health = co_await rt::call(shard.loop(), broker.loop0(), broker.health());
     response.unknown_tags =

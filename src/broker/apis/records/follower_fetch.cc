@@ -7,15 +7,13 @@
 
 #include "apis/broker_services.h"
 #include "base/reused_memory.h"
-#include "replica/incomplete_tag.h"
-#include "replica/no_space_tag.h"
 #include "replication/aligned_records.h"
 #include "replication/hole_filler.h"
 #include "replication/route.h"
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
 #include "rt/scope.h"
-#include "wire/follower_probe.h"
+#include "wire/replication_tags.h"
 #include "wire/tag_content.h"
 
 namespace moldau::broker {
@@ -131,8 +129,8 @@ class FollowerFetchOperation {
     const wire::UnknownTags& tags = asked.unknown_tags;
     if (tags.empty()) return wire::ErrorCode::kNone;
     FollowerTarget& target = fetch.changed.back();
-    target.incomplete = wire::has_tag(tags, replica::kIncompleteTag);
-    target.lacks_space = wire::has_tag(tags, replica::kNoSpaceTag);
+    target.incomplete = wire::has_tag(tags, wire::kIncompleteTag);
+    target.lacks_space = wire::has_tag(tags, wire::kNoSpaceTag);
     target.block_place = block_place_in(tags);
     if (auto claim = replica::claim_in(tags)) fetch.claims.emplace(id, std::move(*claim));
     return wire::ErrorCode::kNone;
@@ -240,9 +238,9 @@ rt::Task<wire::FetchResponse> handle_follower_fetch(ApiContext* shard,
   if (is_from_broker(*shard, *context, request)) {
     FetchContacts& contacts = shard->replicas().fetch_contacts();
     contacts.heard.insert(follower_of(request));
-    if (wire::has_follower_probe_tag(request.unknown_tags)) {
+    if (wire::has_tag(request.unknown_tags, wire::kFollowerProbeTag)) {
       contacts.probing.insert(follower_of(request));
-      response.unknown_tags.push_back(wire::follower_probe_tag());
+      response.unknown_tags.push_back({.tag = wire::kFollowerProbeTag, .bytes = {}});
       co_return response;
     }
   }

@@ -7,14 +7,13 @@
 #include "apis/ask_as.h"
 #include "metadata/set_aside.h"
 #include "server/account.h"
-#include "wire/tag_content.h"
+#include "wire/login_tags.h"
+#include "wire/membership_tags.h"
 
 namespace moldau::broker {
 namespace {
 
-// Frozen, as is the content.
-constexpr std::uint32_t kAccountTag = 19'861;
-static_assert(kAccountTag > wire::kForwardIdTag);
+static_assert(wire::kAccountTag > wire::kForwardIdTag);
 // Longer than an election of the quorum takes.
 constexpr base::Duration kConfirmationTimeMax = std::chrono::seconds(10);
 
@@ -100,25 +99,22 @@ void add_account_tag(const RequestContext& context, wire::UnknownTags& tags) {
   const bool with_verifier = account->kind == Account::Kind::kScram &&
                              context.api_key == wire::ApiKey::kCreateDelegationToken &&
                              context.listener->edge.empty();
-  wire::Writer out;
-  out.i8(static_cast<std::int8_t>(account->kind));
-  out.string(account->name, true);
-  out.string(with_verifier ? account->verifier.reveal() : "", true);
-  out.i32(account->node.value());
-  out.string(account->listener, true);
-  tags.push_back(wire::finish_tag(kAccountTag, out));
+  tags.push_back(wire::account_body_tag(
+      {.kind = std::to_underlying(account->kind),
+       .name = account->name,
+       .verifier = std::string(with_verifier ? account->verifier.reveal() : ""),
+       .node = account->node,
+       .listener = account->listener}));
 }
 
 std::shared_ptr<const Account> account_in(const wire::UnknownTags& tags) {
-  const base::SharedBytes content = wire::tag_content(tags, kAccountTag);
-  if (content.size() == 0) return nullptr;
-  wire::Reader in(content);
-  const auto text = [&in] { return std::string(in.string(true, false).value_or("")); };
-  return std::make_shared<const Account>(Account{.kind = static_cast<Account::Kind>(in.i8()),
-                                                 .name = text(),
-                                                 .verifier = text(),
-                                                 .node = base::BrokerId(in.i32()),
-                                                 .listener = text()});
+  auto body = wire::account_body_in(tags);
+  if (!body) return nullptr;
+  return std::make_shared<const Account>(Account{.kind = static_cast<Account::Kind>(body->kind),
+                                                 .name = std::move(body->name),
+                                                 .verifier = std::move(body->verifier),
+                                                 .node = body->node,
+                                                 .listener = std::move(body->listener)});
 }
 
 rt::Task<wire::ErrorCode> confirm_administrator(ApiContext* shard, RequestContext context) {

@@ -77,7 +77,7 @@ void note_plain_owner(const ApiContext& shard, Request& request,
   message.unknown_tags.clear();
   if (user != users.end()) {
     message.unknown_tags.push_back(
-        wire::plain_token_tag(wire::kPlainOwnerTag, {shard.node_id(), user->listener}));
+        wire::plain_login_tag(wire::kPlainOwnerTag, {shard.node_id(), user->listener}));
   }
   wire::Writer out;
   out.raw(request.frame.span().first(request.body_from));
@@ -106,11 +106,11 @@ wire::UnknownTags plain_user_tags(const Account* requester, const wire::UnknownT
   wire::UnknownTags tags;
   if (requester != nullptr && requester->kind == Account::Kind::kPlain) {
     tags.push_back(
-        wire::plain_token_tag(wire::kPlainTokenTag, {requester->node, requester->listener}));
+        wire::plain_login_tag(wire::kPlainTokenTag, {requester->node, requester->listener}));
   }
   const auto owner = wire::plain_login_in(sent, wire::kPlainOwnerTag);
   if (owner && owner->listener.size() <= kListenerNameBytesMax) {
-    tags.push_back(wire::plain_token_tag(wire::kPlainOwnerTag, *owner));
+    tags.push_back(wire::plain_login_tag(wire::kPlainOwnerTag, *owner));
   }
   return tags;
 }

@@ -127,7 +127,7 @@ rt::Task<wire::WriteTxnMarkersResponse> write_markers(ApiContext* shard,
       }
     }
   }
-  const std::optional<MarkerStamp> stamp = marker_stamp_in(request.unknown_tags);
+  const std::optional<MarkerStamp> stamp = wire::marker_stamp_in(request.unknown_tags);
   rt::CallAll<MarkerItems> calls(shard->loop());
   for (std::size_t i = 0; i < by_loop.size(); ++i) {
     if (by_loop[i].empty()) continue;

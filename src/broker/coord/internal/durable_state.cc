@@ -9,6 +9,7 @@
 #include "coord/internal/idle_times.h"
 #include "coord/internal/memory.h"
 #include "wire/copied_offsets.h"
+#include "wire/group_tags.h"
 
 namespace moldau::coord {
 namespace {
@@ -20,7 +21,7 @@ CommittedOffset offset_of(const wire::OffsetCommitValue& value, std::uint64_t or
   return {.offset = value.offset,
           .leader_epoch = value.leader_epoch,
           .copied = wire::marks_copied_offsets(value.unknown_tags),
-          .unconfirmed = std::ranges::count(value.unknown_tags, kUnconfirmedCommitTag,
+          .unconfirmed = std::ranges::count(value.unknown_tags, wire::kUnconfirmedCommitTag,
                                             &wire::UnknownTag::tag) > 0,
           .metadata = value.metadata,
           .commit_timestamp = value.commit_timestamp,

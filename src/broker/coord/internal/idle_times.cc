@@ -5,15 +5,13 @@
 #include <utility>
 #include <vector>
 
-#include "base/endian.h"
 #include "base/hash.h"
 #include "coord/internal/groups.h"
 #include "coord/internal/shard.h"
+#include "wire/group_tags.h"
 
 namespace moldau::coord {
 namespace {
-
-constexpr std::size_t kIdleFieldBytes = sizeof(std::int64_t);
 
 std::uint64_t hash_of_name(const base::TopicName& topic) {
   base::Fnv64 hash;
@@ -23,28 +21,19 @@ std::uint64_t hash_of_name(const base::TopicName& topic) {
 
 // A malformed field counts as none, and is replaced.
 IdleTimes idle_times_in(const wire::UnknownTags& tags) {
-  IdleTimes times;
-  const auto found = std::ranges::find(tags, kIdleTimesTag, &wire::UnknownTag::tag);
-  if (found == tags.end() || found->bytes.size() % (2 * kIdleFieldBytes) != kIdleFieldBytes) {
-    return times;
-  }
-  const std::byte* bytes = found->bytes.data();
-  times.written_at = base::Timestamp(base::load_be<std::int64_t>(bytes));
-  for (std::size_t at = kIdleFieldBytes; at < found->bytes.size(); at += 2 * kIdleFieldBytes) {
-    times.unsubscribed.emplace(base::load_be<std::uint64_t>(bytes + at),
-                               base::load_be<std::int64_t>(bytes + at + kIdleFieldBytes));
-  }
+  const auto body = wire::idle_times_body_in(tags);
+  if (!body) return {};
+  IdleTimes times{.written_at = body->written_at, .unsubscribed = {}};
+  for (const auto& [hash, since] : body->unsubscribed) times.unsubscribed.emplace(hash, since);
   return times;
 }
 
 wire::UnknownTags tags_with(const IdleTimes& times) {
-  base::ByteBuffer bytes(kIdleFieldBytes * (1 + 2 * times.unsubscribed.size()));
-  base::store_be(bytes.extend(kIdleFieldBytes).data(), times.written_at.value());
+  wire::IdleTimesBody body{.written_at = times.written_at};
   for (const auto& [hash, since] : times.unsubscribed) {
-    base::store_be(bytes.extend(kIdleFieldBytes).data(), hash);
-    base::store_be(bytes.extend(kIdleFieldBytes).data(), since.value());
+    body.unsubscribed.push_back({.name_hash = hash, .since = since});
   }
-  return {{.tag = kIdleTimesTag, .bytes = bytes.freeze()}};
+  return {wire::idle_times_body_tag(body)};
 }
 
 // Topics keep their times while the group is empty: else a group that is restarted daily would
@@ -78,7 +67,7 @@ std::optional<base::Timestamp> IdleTimes::unsubscribed_since(const base::TopicNa
 }
 
 void keep_idle_times_only(wire::UnknownTags& tags) {
-  std::erase_if(tags, [](const wire::UnknownTag& one) { return one.tag != kIdleTimesTag; });
+  std::erase_if(tags, [](const wire::UnknownTag& one) { return one.tag != wire::kIdleTimesTag; });
   for (wire::UnknownTag& one : tags) one.bytes = base::SharedBytes::copy_of(one.bytes.span());
 }
 

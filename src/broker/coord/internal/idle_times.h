@@ -19,14 +19,10 @@ struct Moment;
 struct Shard;
 struct Step;
 
-// Frozen: i64 `written_at`, then the pairs of `unsubscribed` as u64 and i64.
-inline constexpr std::uint32_t kIdleTimesTag = 19'940;
 // In one record. Further topics get their time when the offsets of these have expired.
 inline constexpr std::size_t kUnsubscribedTopicsMax = 1'024;
 // In place of `written_at` while the coordinator's clock is not confirmed, and so may be behind.
 inline constexpr base::Timestamp kUnconfirmedTime{-2};
-// Frozen, and without content. In an OffsetCommitValue whose timestamp is of such a clock.
-inline constexpr std::uint32_t kUnconfirmedCommitTag = 19'994;
 
 struct IdleTimes {
   // Of a group without members: when the last one left, or later. -1: the record has no times.

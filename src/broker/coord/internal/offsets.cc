@@ -21,6 +21,7 @@
 #include "coord/offset_fetch_forms.h"
 #include "coord/refusal.h"
 #include "wire/copied_offsets.h"
+#include "wire/group_tags.h"
 
 namespace moldau::coord {
 namespace {
@@ -216,7 +217,7 @@ wire::UnknownTags commit_tags(Upkeep& upkeep, const Moment& moment, bool copied,
   if (expires != base::kNoTimestamp) return {};
   wire::UnknownTags tags = wire::copied_offset_tags(copied);
   if (!moment.confirmed) {
-    tags.push_back({.tag = kUnconfirmedCommitTag, .bytes = {}});
+    tags.push_back({.tag = wire::kUnconfirmedCommitTag, .bytes = {}});
     upkeep.confirmed_since.reset();
   }
   return tags;

@@ -9,6 +9,7 @@
 #include "links/cut_plan.h"
 #include "links/promotion_record.h"
 #include "rt/call_all.h"
+#include "wire/admin_tags.h"
 #include "wire/link_commands.h"
 #include "wire/tag_content.h"
 

@@ -9,6 +9,7 @@
 #include "linker/link_manager.h"
 #include "linker/link_pattern.h"
 #include "links/settings_plan.h"
+#include "wire/admin_tags.h"
 #include "wire/describe_configs_request.h"
 #include "wire/describe_configs_response.h"
 #include "wire/link_commands.h"

@@ -9,6 +9,7 @@
 #include "gateway/internal/split.h"
 #include "gateway/internal/split_own.h"
 #include "gateway/internal/view.h"
+#include "wire/admin_tags.h"
 #include "wire/alter_configs_request.h"
 #include "wire/alter_configs_response.h"
 #include "wire/alter_replica_log_dirs_request.h"
@@ -150,14 +151,15 @@ void add_directories(wire::DescribeLogDirsResponse& whole, wire::DescribeLogDirs
     result.log_dir.insert(0, std::string(kNodePrefix) + std::to_string(node.value()) + ":");
   }
   move_items(whole.results, part.results);
-  const auto told = std::ranges::find(part.unknown_tags, kHealthTag, &wire::UnknownTag::tag);
+  const auto told = std::ranges::find(part.unknown_tags, wire::kHealthTag, &wire::UnknownTag::tag);
   if (told == part.unknown_tags.end()) return;
   Health health;
   if (!whole.unknown_tags.empty()) health = Health::decode(whole.unknown_tags[0].bytes.text());
   health.merge(Health::decode(told->bytes.text()));
   auto balancing = wire::balance_status_in(whole.unknown_tags);
   if (!balancing) balancing = wire::balance_status_in(part.unknown_tags);
-  whole.unknown_tags = {{.tag = kHealthTag, .bytes = base::SharedBytes::copy_of(health.encode())}};
+  whole.unknown_tags = {
+      {.tag = wire::kHealthTag, .bytes = base::SharedBytes::copy_of(health.encode())}};
   if (balancing) whole.unknown_tags.push_back(wire::balance_status_tag(*balancing));
 }
 

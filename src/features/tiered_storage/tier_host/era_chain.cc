@@ -10,6 +10,7 @@
 #include "objects/stores.h"
 #include "wire/allocate_producer_ids_request.h"
 #include "wire/allocate_producer_ids_response.h"
+#include "wire/membership_tags.h"
 
 namespace moldau::broker {
 namespace {
@@ -93,7 +94,7 @@ rt::Task<EraChain::Done> EraChain::commit(std::optional<config::Era> expected,
   request.broker_epoch = broker_->broker_epoch();
   const std::string change = (expected ? expected->to_string() : "") + "\n" + next;
   request.unknown_tags.push_back(
-      {.tag = config::kEraChangeTag, .bytes = base::SharedBytes::copy_of(change)});
+      {.tag = wire::kEraChangeTag, .bytes = base::SharedBytes::copy_of(change)});
   const auto response =
       co_await broker_->controller_channel().call<wire::AllocateProducerIdsResponse>(request);
   if (!response) co_return tiering::refusal("the controller is away: " + response.error().message);

@@ -8,8 +8,8 @@
 #include "controller/internal/holds_a_replica.h"
 #include "controller/internal/own_state.h"
 #include "controller/internal/rack_checks.h"
-#include "wire/refusal_reason.h"
-#include "wire/unregister_if_empty.h"
+#include "wire/admin_tags.h"
+#include "wire/membership_tags.h"
 
 namespace moldau::controller {
 namespace {
@@ -379,7 +379,7 @@ Decision<wire::UnregisterBrokerResponse> unregister_broker(
         "Broker ID " + std::to_string(request.broker_id.value()) + " is not currently registered";
     return decision;
   }
-  if (wire::unregisters_if_empty(request.unknown_tags) &&
+  if (wire::has_tag(request.unknown_tags, wire::kUnregisterIfEmptyTag) &&
       holds_a_replica(view.image(), broker->id)) {
     decision.response.error_code = ErrorCode::kInvalidReplicaAssignment;
     decision.response.error_message =

@@ -12,7 +12,7 @@
 
 namespace moldau::controller {
 
-// Adds the records for a broker's proposal. `change` is the content of config::kEraChangeTag: the
+// Adds the records for a broker's proposal. `change` is the content of wire::kEraChangeTag: the
 // era that the broker has seen, a newline, and the next era or a value for metadata::kDoubtKey.
 // Returns INVALID_UPDATE_VERSION if the broker has not seen the current era.
 [[nodiscard]] wire::ErrorCode change_era(const View& view, std::string_view change,

@@ -4,7 +4,7 @@
 #include "controller/internal/decisions.h"
 #include "metadata/replica_status.h"
 #include "wire/log_end.h"
-#include "wire/successor_tag.h"
+#include "wire/replication_tags.h"
 
 namespace moldau::controller {
 namespace {

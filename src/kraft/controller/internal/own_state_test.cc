@@ -2,6 +2,7 @@
 #include "controller/internal/controller_fixture.h"
 #include "metadata/era_of.h"
 #include "metadata/moldau_version.h"
+#include "wire/membership_tags.h"
 
 namespace moldau::controller {
 namespace {
@@ -196,7 +197,7 @@ TEST_F(OwnTier, StoresAnEraOnlyForABrokerThatHasSeenTheLast) {
     request.broker_id = BrokerId(1);
     request.broker_epoch = controller_.image().broker(BrokerId(1))->epoch;
     request.unknown_tags.push_back(
-        {.tag = config::kEraChangeTag,
+        {.tag = wire::kEraChangeTag,
          .bytes = base::SharedBytes::copy_of(expected + "\n" + next.to_string())});
     return serve(request).error_code;
   };

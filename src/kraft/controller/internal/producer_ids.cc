@@ -10,7 +10,7 @@
 #include "config/era.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/eras.h"
-#include "wire/tier_commands.h"
+#include "wire/membership_tags.h"
 
 namespace moldau::controller {
 namespace {
@@ -61,14 +61,14 @@ Decision<wire::AllocateProducerIdsResponse> allocate_producer_ids(
     return decision;
   }
   const auto era =
-      std::ranges::find(request.unknown_tags, config::kEraChangeTag, &wire::UnknownTag::tag);
+      std::ranges::find(request.unknown_tags, wire::kEraChangeTag, &wire::UnknownTag::tag);
   if (era != request.unknown_tags.end()) {
     decision.response.error_code = change_era(view, era->bytes.text(), decision.records);
     return decision;
   }
-  const std::int64_t next =
-      std::max<std::int64_t>({view.image().producer_ids().next.value(),
-                              wire::lowest_producer_id_in(request.unknown_tags).value(), 0});
+  const auto lowest = wire::lowest_producer_id_in(request.unknown_tags);
+  const std::int64_t next = std::max<std::int64_t>(
+      {view.image().producer_ids().next.value(), lowest ? lowest->id.value() : 0, 0});
   const std::int64_t first = std::max(next, producer_id_by_clock(view, context, next));
   if (first > std::numeric_limits<std::int64_t>::max() - kProducerIdBlock) {
     decision.response.error_code = ErrorCode::kUnknownServerError;

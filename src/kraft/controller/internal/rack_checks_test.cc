@@ -6,7 +6,7 @@
 #include "metadata/kafka_tier.h"
 #include "metadata/moldau_version.h"
 #include "metadata/rack_rules.h"
-#include "wire/refusal_reason.h"
+#include "wire/membership_tags.h"
 #include "wire/tag_content.h"
 
 namespace moldau::controller {

@@ -1,7 +1,7 @@
 // What the controller does for a cluster that grows or shrinks.
 #include "config/replication_floor.h"
 #include "controller/internal/replicated_fixture.h"
-#include "wire/unregister_if_empty.h"
+#include "wire/admin_tags.h"
 
 namespace moldau::controller {
 namespace {

@@ -1,6 +1,6 @@
 // Which brokers the controller fences when disks hang or heartbeats are late.
 #include "controller/internal/replicated_fixture.h"
-#include "wire/disk_stall.h"
+#include "wire/duration_tag.h"
 
 namespace moldau::controller {
 namespace {
@@ -13,7 +13,7 @@ class SlowBrokers : public ReplicatedTest {
     request.broker_id = BrokerId(id);
     request.broker_epoch = epochs_[id];
     request.current_metadata_offset = next_ - 1;
-    request.unknown_tags.push_back(wire::disk_stall_tag(stall));
+    request.unknown_tags.push_back(wire::duration_tag(wire::kDiskStallTag, stall));
     controller_.heard(request, now_);
     return serve(request).is_fenced;
   }

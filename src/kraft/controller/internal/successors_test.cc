@@ -1,6 +1,6 @@
 // A leader names a follower that has more than itself.
 #include "controller/internal/replicated_fixture.h"
-#include "wire/successor_tag.h"
+#include "wire/replication_tags.h"
 
 namespace moldau::controller {
 namespace {

@@ -100,7 +100,7 @@ Decision<wire::RenewDelegationTokenResponse> token_bound(const View& view,
     if (!login || login->listener.size() > kTokenNamesBytesMax ||
         wire::has_tag(token.unknown_tags, tag))
       continue;
-    token.unknown_tags.push_back(wire::plain_token_tag(tag, *login));
+    token.unknown_tags.push_back(wire::plain_login_tag(tag, *login));
   }
   std::ranges::sort(token.unknown_tags, {}, &wire::UnknownTag::tag);
   if (token.unknown_tags.size() > before) decision.records.push_back(view.record(std::move(token)));
