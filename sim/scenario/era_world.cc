@@ -8,9 +8,9 @@
 #include "metadata/era_of.h"
 #include "sim/scenario/era_clients.h"
 #include "sim/scenario/plan.h"
-#include "tier/era_mark.h"
 #include "tier/manifest.h"
 #include "tier/names.h"
+#include "tier/owner_record.h"
 
 namespace moldau::sim {
 
@@ -148,7 +148,7 @@ std::optional<config::Era> EraWorld::stored_era() {
   const std::string prefix = tier::eras_prefix(cluster_id_);
   for (const auto& [key, object] : store_.objects()) {
     if (!key.starts_with(prefix)) continue;
-    const auto stored = tier::decode<tier::EraMark>(object.bytes.span());
+    const auto stored = tier::decode<tier::OwnerRecord>(object.bytes.span());
     if (stored) return config::Era::parse(stored->era);
   }
   return std::nullopt;

@@ -5,7 +5,7 @@
 #include <fmt/core.h>
 
 #include "client/tier_admin.h"
-#include "link_state/lineage.h"
+#include "link_state/promotion_history.h"
 #include "link_state/topic_state.h"
 #include "sim/scenario/balancer.h"
 #include "sim/scenario/failover_clients.h"
@@ -317,7 +317,7 @@ class FailoverWorld {
           !std::ranges::equal(records, found.mirror[id], {}, &Posting::value, &Posting::value)) {
         return "the mirror of " + id.to_string() + " differs from its source";
       }
-      const auto lineage = links::Lineage::of(
+      const auto lineage = links::PromotionHistory::of(
           image->topic(id.topic.view())->id,
           links::read_state(image->configs(metadata::ResourceType::kTopic, id.topic.view())), "");
       const auto index = static_cast<std::size_t>(id.partition.value());

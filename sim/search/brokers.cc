@@ -35,9 +35,9 @@ links::LinkSpec link_from(Cluster source) {
 links::LinkSpec created_link(const Images::Entry& own, const Images::Entry& source) {
   links::LinkSpec link = link_from(source.cluster);
   if (!own.topic || !source.topic) return link;
-  const auto order =
-      links::order_to_follow(links::Lineage::of(own.topic->id(), own.topic->stored(), ""),
-                             links::Lineage::of(source.topic->id(), source.topic->stored(), ""));
+  const auto order = links::order_to_follow(
+      links::PromotionHistory::of(own.topic->id(), own.topic->stored(), ""),
+      links::PromotionHistory::of(source.topic->id(), source.topic->stored(), ""));
   if (order) link.settings.emplace(*order, kTopic);
   return link;
 }
@@ -77,7 +77,9 @@ void end_at(Log& log, std::uint8_t end, const Log& other) {
 }
 
 std::optional<links::Stop> stop_between(const Log& own, const Log& source, base::Offset owed_from) {
-  const auto mark = [](std::int64_t end) { return links::Mark{.end = base::Offset(end)}; };
+  const auto mark = [](std::int64_t end) {
+    return links::BatchFingerprint{.end = base::Offset(end)};
+  };
   if (!own.is_prefix_of(source)) {
     const auto common =
         std::ranges::mismatch(own.records, source.records).in1 - own.records.begin();
@@ -163,9 +165,10 @@ links::Plan Brokers::plan_round(Site own, Site source) {
   const Images::Entry& here = at(own.image);
   const Images::Entry& there = at(source.image);
   const auto& asked = visits_[ask(own.image, source.image)];
-  const bool with_ends = asked.copies && links::tells_ends(topic_in(there), false, false);
+  const bool with_ends = asked.copies && links::response_needs_ends(topic_in(there), false, false);
   wire::VisitSourceResponse::Topic response;
-  links::answer_visit(topic_in(there), with_ends ? reports_of(source) : links::Reports(), response);
+  links::fill_visit_response(topic_in(there), with_ends ? reports_of(source) : links::Reports(),
+                             response);
   links::SourceTopic seen = listed(there);
   links::take_visit(seen, response, asked, name_of(here.cluster), false);
   const links::Reports reports = reports_of(own, &source);

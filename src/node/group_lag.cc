@@ -53,7 +53,7 @@ rt::Task<ListedOffsets> list_here(Shard& shard, std::size_t count_max) {
   co_return listed;
 }
 
-rt::Task<> look(Partition& partition, LogStanding& standing) {
+rt::Task<> look(Partition& partition, LagPosition& standing) {
   const Partition::Use use(partition);
   storage::Log& log = *partition.log();
   standing.start = log.log_start_offset();
@@ -81,9 +81,9 @@ rt::Task<> look(Partition& partition, LogStanding& standing) {
   if (first) standing.time = (co_await log.time_at(oldest)).value_or(std::nullopt);
 }
 
-rt::Task<std::vector<LogStanding>> look_here(Shard& shard, std::vector<LogStanding> standings) {
+rt::Task<std::vector<LagPosition>> look_here(Shard& shard, std::vector<LagPosition> standings) {
   std::size_t in_turn = 0;
-  for (LogStanding& standing : standings) {
+  for (LagPosition& standing : standings) {
     Partition* partition = shard.partitions().find(standing.id);
     const bool serves = partition != nullptr && !partition->opening() &&
                         partition->check_read(base::kNoLeaderEpoch) == wire::ErrorCode::kNone;
@@ -95,13 +95,13 @@ rt::Task<std::vector<LogStanding>> look_here(Shard& shard, std::vector<LogStandi
 
 // What can still be read, as `moldau group` counts. What retention has taken is lost to the group:
 // it cannot catch up on it.
-std::int64_t records_of(const LogStanding& standing, std::int64_t finished) {
+std::int64_t records_of(const LagPosition& standing, std::int64_t finished) {
   if (!standing.oldest) return 0;
   const std::int64_t unfinished = standing.end - standing.committed - finished;
   return std::max<std::int64_t>(0, std::min(standing.end - *standing.oldest, unfinished));
 }
 
-std::optional<base::Duration> age_of(const LogStanding& standing, base::Timestamp now) {
+std::optional<base::Duration> age_of(const LagPosition& standing, base::Timestamp now) {
   if (!standing.oldest) return base::Duration(0);
   if (!standing.time) return std::nullopt;
   return std::chrono::milliseconds(std::max<std::int64_t>(now - *standing.time, 0));
@@ -130,8 +130,8 @@ rt::Task<GroupLags> GroupLagReader::read() {
   if (!broker_->serving()) co_return GroupLags{};
   const ListedOffsets listed = co_await list_all(*broker_, offsets_max_);
   // By the loop of the partition.
-  std::vector<std::vector<LogStanding>> asked(broker_->shard_count());
-  std::map<base::BrokerId, std::vector<LogStanding>> remote;
+  std::vector<std::vector<LagPosition>> asked(broker_->shard_count());
+  std::map<base::BrokerId, std::vector<LagPosition>> remote;
   const ImagePtr image = broker_->image();
   for (std::size_t i = 0; i < listed.offsets.size(); ++i) {
     const coord::ListedOffset& one = listed.offsets[i];
@@ -141,7 +141,7 @@ rt::Task<GroupLags> GroupLagReader::read() {
     const base::TopicIdPartition id{.topic_id = topic->id, .partition = one.partition.partition};
     const metadata::Partition* registered = image->partition(id);
     if (registered == nullptr || !registered->has_leader()) continue;
-    LogStanding standing{.number = i, .id = id, .committed = one.offset, .from = one.offset};
+    LagPosition standing{.number = i, .id = id, .committed = one.offset, .from = one.offset};
     const auto known = known_.find({one.group, one.partition});
     if (known != known_.end() && known->second.topic_id == topic->id &&
         known->second.committed == one.offset) {
@@ -152,7 +152,7 @@ rt::Task<GroupLags> GroupLagReader::read() {
     const bool led_here = registered->leader == broker_->node_id();
     (led_here ? asked[loop_of(id, asked.size())] : remote[registered->leader]).push_back(standing);
   }
-  rt::CallAll<std::vector<LogStanding>> looks(broker_->loop0());
+  rt::CallAll<std::vector<LagPosition>> looks(broker_->loop0());
   for (std::size_t i = 0; i < asked.size(); ++i) {
     looks.add(broker_->shard(i).loop(), look_here(broker_->shard(i), std::move(asked[i])));
   }
@@ -162,8 +162,8 @@ rt::Task<GroupLags> GroupLagReader::read() {
   GroupLags result{.lags = {}, .left_out = listed.left_out};
   std::map<Key, Oldest> known;
   const base::Timestamp now = broker_->loop0().wall_now();
-  for (const std::vector<LogStanding>& standings : co_await looks) {
-    for (const LogStanding& standing : standings) {
+  for (const std::vector<LagPosition>& standings : co_await looks) {
+    for (const LagPosition& standing : standings) {
       if (standing.end == base::kNoOffset) continue;
       const GroupPlace& one = listed.offsets[standing.number];
       const std::int64_t records = records_of(standing, one.finished);

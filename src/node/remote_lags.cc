@@ -101,7 +101,7 @@ std::optional<base::Timestamp> time_of_batch(const record::BatchHeader& header) 
 }
 
 // Moves `from` past markers and aborted records, and learns the time of the record there.
-rt::Task<> fetch_oldest(client::Channel* channel, base::TopicPartition named, LogStanding* one,
+rt::Task<> fetch_oldest(client::Channel* channel, base::TopicPartition named, LagPosition* one,
                         std::size_t* fetches, base::Instant deadline) {
   while (one->from < one->end && ++*fetches <= kRemoteLagFetchesMax) {
     auto batch = co_await fetch_one_batch(channel, named, one->from, true, deadline);
@@ -119,15 +119,15 @@ rt::Task<> fetch_oldest(client::Channel* channel, base::TopicPartition named, Lo
 
 }  // namespace
 
-rt::Task<std::vector<LogStanding>> look_at_leader(Broker* broker, base::BrokerId leader,
-                                                  std::vector<LogStanding> standings) {
+rt::Task<std::vector<LagPosition>> look_at_leader(Broker* broker, base::BrokerId leader,
+                                                  std::vector<LagPosition> standings) {
   const ImagePtr image = broker->image();
   const std::optional<Peer> peer =
       locate_broker(*image, leader, broker->config().network.inter_broker_listener);
   if (!peer) co_return standings;
   std::erase_if(standings,
-                [&](const LogStanding& one) { return image->partition(one.id) == nullptr; });
-  const auto name_of = [&image](const LogStanding& one) {
+                [&](const LagPosition& one) { return image->partition(one.id) == nullptr; });
+  const auto name_of = [&image](const LagPosition& one) {
     return base::TopicPartition{.topic = image->topic(one.id.topic_id)->name,
                                 .partition = one.id.partition};
   };
@@ -138,11 +138,11 @@ rt::Task<std::vector<LogStanding>> look_at_leader(Broker* broker, base::BrokerId
   if (!connected) co_return standings;
   client::Channel* channel = connected->get();
   std::set<base::TopicPartition> partitions;
-  for (const LogStanding& one : standings) partitions.insert(name_of(one));
+  for (const LagPosition& one : standings) partitions.insert(name_of(one));
   const auto starts = co_await list_leader_offsets(channel, partitions, kLagEarliest, deadline);
   const auto ends = co_await list_leader_offsets(channel, partitions, kLagLatest, deadline);
   std::size_t fetches = 0;
-  for (LogStanding& one : standings) {
+  for (LagPosition& one : standings) {
     const base::TopicPartition named = name_of(one);
     if (!starts.contains(named) || !ends.contains(named)) continue;
     one.start = starts.at(named);

@@ -20,7 +20,7 @@ inline constexpr std::size_t kRemoteLagFetchesMax = 64;
 
 // A group's position in one partition. `time` is the timestamp of its oldest unread record, and may
 // be known from the previous scrape.
-struct LogStanding {
+struct LagPosition {
   std::size_t number = 0;  // The index of this entry in the list of committed offsets.
   base::TopicIdPartition id;
   base::Offset committed;
@@ -38,7 +38,7 @@ struct LogStanding {
 
 // Returns `standings`, updated with the offsets and timestamps that `leader` reports before the
 // timeout.
-rt::Task<std::vector<LogStanding>> look_at_leader(Broker* broker, base::BrokerId leader,
-                                                  std::vector<LogStanding> standings);
+rt::Task<std::vector<LagPosition>> look_at_leader(Broker* broker, base::BrokerId leader,
+                                                  std::vector<LagPosition> standings);
 
 }  // namespace moldau::broker

@@ -127,7 +127,7 @@ class LogDump {
   }
 
   // What the segment lacks, and the journal of its data directory has.
-  rt::Task<storage::LackedBatches> journaled_of(std::string path) {
+  rt::Task<storage::MissingBatches> journaled_of(std::string path) {
     std::error_code unknown;
     const std::filesystem::path segment =
         std::filesystem::absolute(path, unknown).lexically_normal();
@@ -146,7 +146,7 @@ class LogDump {
 
   rt::Task<bool> dump_log(std::string path) {
     // The journal comes first: what a running node frees there meanwhile is in the segment.
-    const storage::LackedBatches journaled = co_await journaled_of(path);
+    const storage::MissingBatches journaled = co_await journaled_of(path);
     const auto file = co_await disk_->open(path, rt::OpenMode::kRead);
     if (!file) {
       print_error("cannot read " + path + ": " + file.error().to_string());

@@ -89,7 +89,7 @@ std::expected<std::optional<Record>, std::string> Reader::next() {
     if (is_header) continue;
     TRY(take_fields());
     const Record record = TRY(make_record());
-    doubt_fields();
+    warn_of_fields();
     return record;
   }
 }
@@ -102,8 +102,8 @@ std::unexpected<std::string> Reader::fail(std::string_view why) const {
   return std::unexpected(fmt::format("{}: {}", place(), why));
 }
 
-void Reader::warn(Doubt doubt, std::uint64_t line, std::string text) {
-  if (!doubts_.insert(doubt).second) return;
+void Reader::warn(WarningKind kind, std::uint64_t line, std::string text) {
+  if (!warned_.insert(kind).second) return;
   warnings_.push_back({.place = place_of(line), .text = std::move(text)});
 }
 
@@ -143,7 +143,7 @@ Reader::Result<bool> Reader::pass_titles() {
   separators_ = std::move(layout->separators);
   header_line_ = line_;
   if (layout->bytes > 0) {
-    warn(Doubt::kTitle, title_line,
+    warn(WarningKind::kTitle, title_line,
          fmt::format("the text above line {} is skipped as a title, and that line is the header",
                      header_line_));
   }
@@ -195,7 +195,7 @@ Reader::Result<void> Reader::check_header() {
         cited(names_[0])));
   }
   // Neither a title nor a missing header would show in any other way.
-  warn(Doubt::kOneColumn, line_,
+  warn(WarningKind::kOneColumn, line_,
        fmt::format("the table has one column, and {} is taken for its name", cited(names_[0])));
   return {};
 }
@@ -211,7 +211,7 @@ Reader::Result<bool> Reader::repeats_header() {
     if (!field.empty()) names.emplace_back(trimmed(field));
   }
   if (names == names_) {
-    warn(Doubt::kRepeatedHeader, line_, "the row repeats the header; such rows are skipped");
+    warn(WarningKind::kRepeatedHeader, line_, "the row repeats the header; such rows are skipped");
     return true;
   }
   std::ranges::sort(names);
@@ -267,8 +267,8 @@ Reader::Result<Record> Reader::make_record() {
   record.value = *json;
   // Spreadsheets save with semicolons where the comma is the decimal sign.
   if (separators_ == ";" && !value_writer_->doubtful_number().empty() &&
-      !doubts_.contains(Doubt::kThousands)) {
-    warn(Doubt::kThousands, line_,
+      !warned_.contains(WarningKind::kThousands)) {
+    warn(WarningKind::kThousands, line_,
          fmt::format("{} is read with a decimal point; remove points that separate thousands",
                      value_writer_->doubtful_number()));
   }
@@ -276,33 +276,34 @@ Reader::Result<Record> Reader::make_record() {
 }
 
 // These rows may be data, so they become records.
-void Reader::doubt_fields() {
+void Reader::warn_of_fields() {
   ++records_;
   if (records_ == 1) {
     first_fields_ = fields_;
     first_line_ = line_;
   } else if (records_ == 2 && looks_like_second_header(std::exchange(first_fields_, {}), fields_)) {
-    warn(Doubt::kSecondHeader, first_line_,
+    warn(WarningKind::kSecondHeader, first_line_,
          "the row became a record, but may hold units or further column names");
   }
   if (records_ > 1 && looks_like_total(fields_)) {
-    warn(Doubt::kTotal, line_, "the row becomes a record, but may hold the totals of other rows");
+    warn(WarningKind::kTotal, line_,
+         "the row becomes a record, but may hold the totals of other rows");
   }
   if (row_.may_be_cut) {
-    warn(Doubt::kCutOff, line_,
+    warn(WarningKind::kCutOff, line_,
          "the last row has no line end; it becomes a record, but may have been cut off");
   }
 }
 
 Reader::Result<void> Reader::check_end() {
   if (records_ > 0) return {};
-  if (doubts_.contains(Doubt::kTitle)) {
+  if (warned_.contains(WarningKind::kTitle)) {
     line_ = header_line_;
     return fail(
         "no row follows this line, which was taken for the header; in a table of one column, put "
         "a value that holds a separator in quotes");
   }
-  warn(Doubt::kNoRows, header_line_, "no row follows the header");
+  warn(WarningKind::kNoRows, header_line_, "no row follows the header");
   return {};
 }
 

@@ -57,7 +57,7 @@ class Reader {
   template <class T>
   using Result = std::expected<T, std::string>;
 
-  enum class Doubt : std::uint8_t {
+  enum class WarningKind : std::uint8_t {
     kTitle,
     kOneColumn,
     kRepeatedHeader,
@@ -71,7 +71,7 @@ class Reader {
   [[nodiscard]] Text rest() const { return {std::string_view(text_).substr(at_), is_complete_}; }
   [[nodiscard]] std::string place_of(std::uint64_t line) const;
   [[nodiscard]] std::unexpected<std::string> fail(std::string_view why) const;
-  void warn(Doubt doubt, std::uint64_t line, std::string text);
+  void warn(WarningKind kind, std::uint64_t line, std::string text);
   void pass_row();
 
   [[nodiscard]] Result<bool> pass_titles();
@@ -79,7 +79,7 @@ class Reader {
   [[nodiscard]] Result<void> check_header();
   [[nodiscard]] Result<bool> repeats_header();
   [[nodiscard]] Result<void> take_fields();
-  void doubt_fields();
+  void warn_of_fields();
   [[nodiscard]] Result<Record> make_record();
   [[nodiscard]] Result<void> check_end();
 
@@ -106,7 +106,7 @@ class Reader {
   // The first record's fields, kept until the second record is read.
   std::vector<std::string> first_fields_;
   std::uint64_t first_line_ = 0;
-  std::set<Doubt> doubts_;
+  std::set<WarningKind> warned_;
   std::vector<Warning> warnings_;
 };
 

@@ -57,14 +57,14 @@ rt::Task<schema_client::Result<std::optional<SchemaEncoding>>> SchemaEncoding::o
 
 std::expected<std::string, std::string> SchemaEncoding::payload_of(std::string_view json,
                                                                    std::string_view message) const {
-  auto payload = serde::from_json(*loaded_.schema, json, message, time_doubts_);
-  for (const serde::Error& doubt : std::exchange(time_doubts_.fresh, {})) {
-    print_error("warning: subject " + subject() + ": " + doubt.text());
+  auto payload = serde::from_json(*loaded_.schema, json, message, time_warnings_);
+  for (const serde::Error& warning : std::exchange(time_warnings_.fresh, {})) {
+    print_error("warning: subject " + subject() + ": " + warning.text());
   }
-  if (payload && !told_of_doubt_) {
-    const auto doubt = serde::unclear_message(*loaded_.schema, base::as_bytes(*payload));
-    if (doubt) print_error("warning: subject " + subject() + ": " + doubt->text());
-    told_of_doubt_ = doubt.has_value();
+  if (payload && !warned_of_numbering_) {
+    const auto warning = serde::unclear_message(*loaded_.schema, base::as_bytes(*payload));
+    if (warning) print_error("warning: subject " + subject() + ": " + warning->text());
+    warned_of_numbering_ = warning.has_value();
   }
   if (payload) return std::move(*payload);
   return std::unexpected(fmt::format("does not fit version {} of subject {}: {}", loaded_.version,

@@ -11,7 +11,7 @@
 #include <CLI/CLI.hpp>
 
 #include "schema_client/stored_schema.h"
-#include "serde/time_doubts.h"
+#include "serde/time_warnings.h"
 
 namespace moldau::cmd {
 
@@ -44,8 +44,8 @@ class SchemaEncoding {
   schema_client::LoadedSchema loaded_;
   EncodingOptions options_;
   std::string encoded_;
-  mutable bool told_of_doubt_ = false;
-  mutable serde::TimeDoubts time_doubts_;
+  mutable bool warned_of_numbering_ = false;
+  mutable serde::TimeWarnings time_warnings_;
 };
 
 }  // namespace moldau::cmd

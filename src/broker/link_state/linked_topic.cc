@@ -17,7 +17,7 @@ std::int64_t last_step_named(const metadata::Image& image, const LocalTopic& top
     std::int64_t step = 0;
     if (texts::parse(name.substr(name.rfind(before_step) + 1), step)) last = std::max(last, step);
   };
-  const Lineage lineage = Lineage::of(topic.id(), topic.stored(), "");
+  const PromotionHistory lineage = PromotionHistory::of(topic.id(), topic.stored(), "");
   for (const Term& term : lineage.terms()) see(term.id, '/');
   for (const LocalTopic& side : linked_topics(image)) {
     if (tail_of(side.settings()) == TailOf{topic.name(), topic.id()}) see(side.name(), '-');
@@ -100,7 +100,7 @@ std::vector<LocalTopic> linked_topics(const metadata::Image& image) {
   return topics;
 }
 
-std::string replica_abroad(const metadata::Image& image, const LocalTopic& topic) {
+std::string residency_violation(const metadata::Image& image, const LocalTopic& topic) {
   const config::Residency rule = config::Residency::of_topic(topic.settings());
   if (!rule.restricts()) return {};
   for (const auto& [index, partition] : topic.topic().partitions) {

@@ -87,7 +87,8 @@ class LocalTopic {
 // Returns an error message if a replica of the topic is in a region that the topic's residency rule
 // forbids, and otherwise an empty string. That can happen because a topic adopts its source's rule
 // wherever its replicas are; it then gets no more records.
-[[nodiscard]] std::string replica_abroad(const metadata::Image& image, const LocalTopic& topic);
+[[nodiscard]] std::string residency_violation(const metadata::Image& image,
+                                              const LocalTopic& topic);
 
 // The brokers' ReportLinks responses, which describe the partitions that each broker leads.
 class Reports {

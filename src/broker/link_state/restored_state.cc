@@ -10,7 +10,7 @@ void note_restore(config::Values& settings, const config::Values& old, const Res
   const TopicState before = read_state(old);
   const TopicState kept = read_state(settings);
   TopicState next = kept;
-  Lineage lineage = Lineage::of(restore.old_id, before, restore.old_cluster_id);
+  PromotionHistory lineage = PromotionHistory::of(restore.old_id, before, restore.old_cluster_id);
   if (!config::is_copying(kept.kind())) {
     // Who takes a mirror over has not replaced its writer.
     const bool wrote =

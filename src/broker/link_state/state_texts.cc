@@ -120,12 +120,14 @@ std::string print(const Positions& value) {
   return text.size() > kLineageBytesMax ? "" : text;
 }
 
-bool parse(std::string_view text, std::optional<Lineage>& value) {
-  value = Lineage::parse(text);
-  return value || Lineage::is_well_formed(text);
+bool parse(std::string_view text, std::optional<PromotionHistory>& value) {
+  value = PromotionHistory::parse(text);
+  return value || PromotionHistory::is_well_formed(text);
 }
 
-std::string print(const std::optional<Lineage>& value) { return value ? value->text() : ""; }
+std::string print(const std::optional<PromotionHistory>& value) {
+  return value ? value->text() : "";
+}
 
 bool parse(std::string_view text, config::Residency& value) {
   value = config::Residency(text);

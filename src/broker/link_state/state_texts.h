@@ -39,7 +39,7 @@ inline constexpr std::string_view kDisputedUptoKey = "moldau.link.disputed.upto"
 inline constexpr std::string_view kMergedForksKey = "moldau.link.copy.forks";
 inline constexpr std::string_view kInheritedPrefix = "moldau.link.copy.inherited.";
 inline constexpr std::string_view kForkedAtKey = "moldau.link.forked.at";
-inline constexpr std::string_view kKinPrefix = "moldau.link.copy.kin.";
+inline constexpr std::string_view kSharedOriginsPrefix = "moldau.link.copy.kin.";
 inline constexpr std::string_view kRejoinFloorPrefix = "moldau.link.copy.floor.";
 // The key of a partition's CopyNote is this prefix and the partition number. In a merged topic, a
 // dot and the id of the peer's topic follow.
@@ -66,8 +66,8 @@ inline constexpr std::string_view kCheckpointsPrefix = "moldau.link.copy.read.";
 [[nodiscard]] std::string print(const Offsets& value);
 [[nodiscard]] bool parse(std::string_view text, Positions& value);
 [[nodiscard]] std::string print(const Positions& value);
-[[nodiscard]] bool parse(std::string_view text, std::optional<Lineage>& value);
-[[nodiscard]] std::string print(const std::optional<Lineage>& value);
+[[nodiscard]] bool parse(std::string_view text, std::optional<PromotionHistory>& value);
+[[nodiscard]] std::string print(const std::optional<PromotionHistory>& value);
 [[nodiscard]] bool parse(std::string_view text, config::Residency& value);
 [[nodiscard]] std::string print(const config::Residency& value);
 [[nodiscard]] bool parse(std::string_view text, Fence& value);

@@ -64,7 +64,7 @@ void for_each_field(Row row, States&... states) {
   row(config::kLineageImportedKey, states.merge.imported...);
   row(config::kLineageClaimedKey, states.merge.claimed...);
   row(texts::kInheritedPrefix, states.merge.inherited...);
-  row(texts::kKinPrefix, states.merge.kin...);
+  row(texts::kSharedOriginsPrefix, states.merge.shared_origins...);
   row(texts::kRejoinFloorPrefix, states.merge.rejoin_floors...);
   row(config::kLinkReaderPrefix, states.readers...);
   row(config::kSourceRulePrefix, states.source_rules...);
@@ -171,7 +171,7 @@ Phase read_phase(FieldReader& reader, TopicState& state) {
                            Saving{.shown = reader.get<Offsets>(texts::kShownKey)});
     case kRewinding:
       return read_boundary(reader, state.history.ends,
-                           Rewinding{.cut = reader.require<Offsets>(config::kLinkCutKey)});
+                           Rewinding{.truncate_to = reader.require<Offsets>(config::kLinkCutKey)});
   }
   UNREACHABLE();
 }
@@ -205,7 +205,7 @@ std::map<std::string_view, std::string> phase_texts(const TopicState& state) {
     all[texts::kShownKey] = print(saving->shown);
   } else if (const auto* rewinding = state.in<Rewinding>()) {
     put_boundary(*rewinding);
-    all[config::kLinkCutKey] = print(rewinding->cut);
+    all[config::kLinkCutKey] = print(rewinding->truncate_to);
   }
   return all;
 }
@@ -249,8 +249,8 @@ struct FieldWriter {
 }  // namespace
 
 std::optional<base::Offset> Rewinding::end_of(std::size_t partition) const {
-  if (cut.empty() || boundary.empty()) return std::nullopt;
-  return partition < cut.size() ? cut[partition] : offset_at(boundary, partition);
+  if (truncate_to.empty() || boundary.empty()) return std::nullopt;
+  return partition < truncate_to.size() ? truncate_to[partition] : offset_at(boundary, partition);
 }
 
 bool TopicState::has_lost_step() const {
@@ -312,7 +312,7 @@ TopicState state_after(config::Values settings, const Change& change) {
   return read_state(settings_after(std::move(settings), change));
 }
 
-config::Values state_to_tell(const config::Values& settings, const Offsets& began) {
+config::Values state_to_send(const config::Values& settings, const Offsets& began) {
   config::Values told;
   for (const auto& [key, value] : settings) {
     if (config::is_link_key(key) && !key.starts_with(wire::kContinuityKeyPrefix)) told[key] = value;

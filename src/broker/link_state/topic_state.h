@@ -21,8 +21,8 @@
 #include "config/link_settings.h"
 #include "config/residency.h"
 #include "link_state/change.h"
-#include "link_state/lineage.h"
 #include "link_state/offsets.h"
+#include "link_state/promotion_history.h"
 #include "link_state/tail.h"
 
 namespace moldau::links {
@@ -111,7 +111,7 @@ struct Rewinding {
   Offsets boundary;
   // The offset to which each partition is truncated. It is the boundary, or 0 for a compacted
   // partition that has to be copied again from the start.
-  Offsets cut;
+  Offsets truncate_to;
   // True for a rejoin; see Saving::rejoins.
   bool rejoins = false;
 
@@ -313,7 +313,7 @@ struct HistoryState {
   // The offsets at which the previous term ended; empty if they are unknown.
   Offsets ends;
   // The full promotion history, which is stored from moldau.version 3 on.
-  std::optional<Lineage> lineage;
+  std::optional<PromotionHistory> lineage;
   // The ids of the terms for which Term::spared is true.
   std::vector<std::string> spared;
   // The fence of the last switchover that `moldau link forget` has ended.
@@ -343,7 +343,7 @@ struct HistoryState {
   // For a restored topic, the ids of the topics that had been merged into it, newest first.
   std::vector<base::TopicId> restored_peers;
   // The promotion history that the topic had when it was restored from tiered storage.
-  std::optional<Lineage> restored;
+  std::optional<PromotionHistory> restored;
   // For a fork or its mirror, the ids of the topics whose records the fork started with.
   std::vector<base::TopicId> forked_ids;
   // The ids of the topics that had been merged into those in `forked_ids`.
@@ -385,7 +385,7 @@ struct MergeState {
   Named<Offsets> rejoin_floors;
   // For each peer, by its topic id, the other origins whose batches in this topic have the same
   // offsets in the peer's log, as the batches of the peer's former writers do.
-  Named<std::vector<std::string>> kin;
+  Named<std::vector<std::string>> shared_origins;
 
   friend bool operator==(const MergeState&, const MergeState&) = default;
 };
@@ -449,7 +449,7 @@ void expect_step(Change& change, const config::Values& settings);
 [[nodiscard]] TopicState state_after(config::Values settings, const Change& change);
 // Returns the link settings that a source sends to other clusters' links, with `began` added. The
 // notes that only the local copying needs are left out.
-[[nodiscard]] config::Values state_to_tell(const config::Values& settings, const Offsets& began);
+[[nodiscard]] config::Values state_to_send(const config::Values& settings, const Offsets& began);
 
 // The functions below read single fields without parsing the whole state, for callers that look at
 // every topic or every batch. has_state() reports whether any moldau.link.* setting exists.

@@ -267,7 +267,7 @@ rt::Task<storage::Result<void>> give_up_aside(rt::Loop* loop, storage::AsideFile
     kept = CO_TRY(co_await storage::keep_stray_as(loop, file, keep));
   }
   const bool is_cut = verdict == AsideComparison::Verdict::kStays;
-  CO_TRY(co_await (is_cut ? storage::cut_stray_before(&loop->disk(), file, needless)
+  CO_TRY(co_await (is_cut ? storage::trim_stray_before(&loop->disk(), file, needless)
                           : storage::remove_aside(&loop->disk(), file)));
   if (kept.empty()) {
     LOG_INFO(loop->log(), "replication",

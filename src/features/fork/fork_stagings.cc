@@ -34,7 +34,7 @@ struct ForkStagings::Job {
   base::PoolOwner owner{};
   base::TopicIdPartition source;
   base::TopicIdPartition id;
-  storage::ForkTerms terms;
+  storage::ForkSpec terms;
   Status status;
   base::Instant asked;
   bool working = true;
@@ -57,7 +57,7 @@ void ForkStagings::forget(const JobRef& job) {
 }
 
 rt::Task<ForkStagings::Status> ForkStagings::stage(base::TopicIdPartition source,
-                                                   storage::ForkTerms terms,
+                                                   storage::ForkSpec terms,
                                                    base::Instant deadline) {
   rt::Loop& loop = scope_.loop();
   const base::TopicIdPartition id{.topic_id = terms.id, .partition = source.partition};
@@ -130,7 +130,7 @@ rt::Task<> ForkStagings::run(JobRef job) {
 }
 
 rt::Task<ForkStagings::Status> ForkStagings::cancel(base::TopicIdPartition source,
-                                                    storage::ForkTerms terms) {
+                                                    storage::ForkSpec terms) {
   rt::Loop& loop = scope_.loop();
   const auto found = jobs_.find({.topic_id = terms.id, .partition = source.partition});
   if (found != jobs_.end()) {

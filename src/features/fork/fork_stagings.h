@@ -41,13 +41,13 @@ class ForkStagings {
 
   // Begins it unless that has happened, and waits for its end until the deadline. An error is told
   // once; the next call begins anew.
-  rt::Task<Status> stage(base::TopicIdPartition source, storage::ForkTerms terms,
+  rt::Task<Status> stage(base::TopicIdPartition source, storage::ForkSpec terms,
                          base::Instant deadline);
   [[nodiscard]] bool has_begun(const base::TopicIdPartition& fork) const {
     return jobs_.contains(fork);
   }
   // When it is done, nothing of the staging is left.
-  rt::Task<Status> cancel(base::TopicIdPartition source, storage::ForkTerms terms);
+  rt::Task<Status> cancel(base::TopicIdPartition source, storage::ForkSpec terms);
   // Once, on one loop, when the image has caught up.
   void watch_those_of_last_run(const PerLoop<ForkStagings>* all);
   rt::Task<> stop();

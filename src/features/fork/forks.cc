@@ -129,7 +129,7 @@ rt::Task<wire::PlanForkResponse> plan_fork(ApiContext* shard, RequestContext con
 
 struct StageTerms {
   PerLoop<ForkStagings>* stagings = nullptr;
-  storage::ForkTerms fork;
+  storage::ForkSpec fork;
   bool cancel = false;
   base::Instant deadline;
   std::atomic<bool>* begins = nullptr;  // set when this request begins some partition's staging

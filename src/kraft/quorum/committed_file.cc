@@ -54,20 +54,20 @@ std::vector<std::byte> encode_end_and_history(const raft::Committed& committed) 
 
 std::vector<std::byte> encode_committed(const raft::Committed& committed) {
   std::vector<std::byte> bytes = encode_end_and_history(committed);
-  const std::vector<std::byte> witnessed = raft::encode_testimony({committed.witnessed});
+  const std::vector<std::byte> witnessed = raft::encode_progress_report({committed.witnessed});
   bytes.resize(kNoteTestimony);
   base::store_be(bytes.data() + kNoteWitnessed, base::crc32c(base::Bytes(witnessed)));
   bytes.insert(bytes.end(), witnessed.begin(), witnessed.end());
   return bytes;
 }
 
-raft::Witnessed decode_witnessed(base::Bytes bytes) {
+raft::VoterProgress decode_witnessed(base::Bytes bytes) {
   if (bytes.size() < kNoteTestimony) return {};
-  const auto found = raft::decode_testimony(bytes.subspan(kNoteTestimony));
+  const auto found = raft::decode_progress_report(bytes.subspan(kNoteTestimony));
   if (!found) return {};
-  const std::vector<std::byte> again = raft::encode_testimony(*found);
+  const std::vector<std::byte> again = raft::encode_progress_report(*found);
   const auto checksum = base::load_be<std::uint32_t>(bytes.data() + kNoteWitnessed);
-  return checksum == base::crc32c(base::Bytes(again)) ? found->witnessed : raft::Witnessed{};
+  return checksum == base::crc32c(base::Bytes(again)) ? found->witnessed : raft::VoterProgress{};
 }
 
 raft::EpochHistory decode_trimmed(base::Bytes bytes) {

@@ -7,7 +7,7 @@
 
 #include <string>
 
-#include "raft/lineage.h"
+#include "raft/log_identity.h"
 #include "rt/disk.h"
 #include "rt/loop.h"
 #include "rt/stop.h"

@@ -418,7 +418,7 @@ rt::Task<WireResponse> LoopRaftDriver::serve(WireRequest request, RaftRequestInf
   }
   Own& own = std::get<Own>(*response);
   if constexpr (requires { own.sender; }) {
-    if (!raft::lineage_in(request.unknown_tags)) own.sender.reset();
+    if (!raft::log_identity_in(request.unknown_tags)) own.sender.reset();
   }
   co_return raft::give_response(own, {.listener = info.listener, .api_version = info.api_version});
 }

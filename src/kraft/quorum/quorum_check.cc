@@ -54,15 +54,15 @@ QuorumCheck::QuorumCheck(rt::Loop& loop, const config::BrokerConfig& config, con
       directory_(directory),
       security_(std::move(security)) {}
 
-QuorumStanding QuorumCheck::standing() const {
-  QuorumStanding own{.self = {.id = config_->node_id, .directory = directory_},
-                     .is_controller = config_->is_controller,
-                     .cluster_id = cluster_id_,
-                     .directory = config_->metadata_log.dir,
-                     .has_records = raft_->next_offset() > base::Offset(0),
-                     .voters_in_log = raft_->kraft_version() >= raft::kKRaftVersion1,
-                     .voters = raft_->voters(),
-                     .names_others = !named_.empty()};
+LocalQuorumState QuorumCheck::standing() const {
+  LocalQuorumState own{.self = {.id = config_->node_id, .directory = directory_},
+                       .is_controller = config_->is_controller,
+                       .cluster_id = cluster_id_,
+                       .directory = config_->metadata_log.dir,
+                       .has_records = raft_->next_offset() > base::Offset(0),
+                       .voters_in_log = raft_->kraft_version() >= raft::kKRaftVersion1,
+                       .voters = raft_->voters(),
+                       .names_others = !named_.empty()};
   for (const config::Voter& voter : config_->quorum.voters) own.configured.insert(voter.id);
   for (const base::BrokerId id : raft_->earlier_voters()) own.earlier.insert(id);
   return own;
@@ -158,7 +158,7 @@ rt::Task<std::optional<std::string>> QuorumCheck::duplicate_id(std::vector<PeerR
 
 rt::Task<std::expected<void, std::string>> QuorumCheck::before_start(rt::StopToken token) {
   named_ = co_await other_named_nodes(loop_, config_);
-  const QuorumStanding own = standing();
+  const LocalQuorumState own = standing();
   if (auto problem = own_quorum_problem(own)) {
     failed_permanently_ = true;
     co_return std::unexpected(std::move(*problem));
@@ -188,7 +188,7 @@ rt::Task<> QuorumCheck::watch(rt::StopToken token) {
     if (looks_without < 2) continue;
     const std::vector<PeerReport> peers = co_await ask_all(token);
     if (token.stop_requested() || raft_->in_touch()) continue;
-    const QuorumStanding own = standing();
+    const LocalQuorumState own = standing();
     if (!met_leader) failed_ = peers_problem(own, peers);
     std::string text = waiting_text(own, peers);
     if (failed_ || (text == waiting_ && loop_->now() < repeat_at)) continue;

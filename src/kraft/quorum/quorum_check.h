@@ -46,7 +46,7 @@ class QuorumCheck {
   [[nodiscard]] const std::string& waiting() const { return waiting_; }
 
  private:
-  [[nodiscard]] QuorumStanding standing() const;
+  [[nodiscard]] LocalQuorumState standing() const;
   [[nodiscard]] std::vector<PeerReport> whom_to_ask() const;
   rt::Task<std::vector<PeerReport>> ask_all(rt::StopToken token);
   rt::Task<> ask(PeerReport* report, rt::StopToken token);

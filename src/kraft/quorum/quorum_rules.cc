@@ -19,31 +19,31 @@ std::string ids_text(const NodeIds& ids) {
   return text.empty() ? "none" : text;
 }
 
-bool of_other_cluster(const QuorumStanding& own, const PeerReport& peer) {
+bool of_other_cluster(const LocalQuorumState& own, const PeerReport& peer) {
   return peer.silence.empty() && peer.cluster_id != own.cluster_id;
 }
 
-bool counts_other_voters(const QuorumStanding& own, const PeerReport& peer) {
+bool counts_other_voters(const LocalQuorumState& own, const PeerReport& peer) {
   if (own.voters_in_log || !own.voters.is_voter(own.self) || !peer.configured) return false;
   // A voter that has missed the upgrade to kraft.version 1 learns of it from the leader.
   if (peer.configured->empty() && own.has_records) return false;
   return *peer.configured != own.configured;
 }
 
-bool differs(const QuorumStanding& own, const PeerReport& peer) {
+bool differs(const LocalQuorumState& own, const PeerReport& peer) {
   return of_other_cluster(own, peer) || counts_other_voters(own, peer);
 }
 
 // The addresses in the log may belong to others by now, while a bootstrap server leads to the
 // quorum.
-bool may_have_moved(const QuorumStanding& own, std::span<const PeerReport> peers) {
+bool may_have_moved(const LocalQuorumState& own, std::span<const PeerReport> peers) {
   return own.voters_in_log && own.has_records &&
          std::ranges::any_of(peers, [&own](const PeerReport& peer) {
            return !peer.node.id && !differs(own, peer);
          });
 }
 
-std::string difference_text(const QuorumStanding& own, const PeerReport& peer) {
+std::string difference_text(const LocalQuorumState& own, const PeerReport& peer) {
   if (of_other_cluster(own, peer)) {
     return peer.node.to_string() + " belongs to cluster " + peer.cluster_id + ", and " +
            own.directory + " to cluster " + own.cluster_id;
@@ -53,7 +53,7 @@ std::string difference_text(const QuorumStanding& own, const PeerReport& peer) {
          " in controller.quorum.voters, and this node has " + ids_text(own.configured);
 }
 
-std::string remedy_text(const QuorumStanding& own, const PeerReport& peer) {
+std::string remedy_text(const LocalQuorumState& own, const PeerReport& peer) {
   if (!of_other_cluster(own, peer)) {
     return "give all nodes the same voters. To grow a cluster that has data, leave the key out "
            "here, " +
@@ -69,7 +69,7 @@ std::string remedy_text(const QuorumStanding& own, const PeerReport& peer) {
          peer.cluster_id;
 }
 
-std::optional<std::string> added_voters_problem(const QuorumStanding& own) {
+std::optional<std::string> added_voters_problem(const LocalQuorumState& own) {
   if (!own.has_records || !own.is_controller) return std::nullopt;
   NodeIds before = own.earlier;
   if (own.voters_in_log) {
@@ -85,7 +85,7 @@ std::optional<std::string> added_voters_problem(const QuorumStanding& own) {
 }
 
 // An empty voter has no log to read the levels from, and may be asked for its vote before it has.
-std::optional<std::string> peer_levels_problem(const QuorumStanding& own,
+std::optional<std::string> peer_levels_problem(const LocalQuorumState& own,
                                                std::span<const PeerReport> peers) {
   if (own.has_records || !own.voters.is_voter(own.self)) return std::nullopt;
   const PeerReport* newest = nullptr;
@@ -98,7 +98,7 @@ std::optional<std::string> peer_levels_problem(const QuorumStanding& own,
 
 }  // namespace
 
-std::optional<std::string> own_quorum_problem(const QuorumStanding& own) {
+std::optional<std::string> own_quorum_problem(const LocalQuorumState& own) {
   const std::string self = std::to_string(own.self.id.value());
   if (auto problem = added_voters_problem(own)) return problem;
   if (!own.is_controller && own.voters.is_voter(own.self)) {
@@ -121,7 +121,7 @@ std::optional<std::string> own_quorum_problem(const QuorumStanding& own) {
          own.directory;
 }
 
-std::optional<std::string> peers_problem(const QuorumStanding& own,
+std::optional<std::string> peers_problem(const LocalQuorumState& own,
                                          std::span<const PeerReport> peers) {
   if (auto problem = peer_levels_problem(own, peers)) return problem;
   const PeerReport* stranger = nullptr;
@@ -149,7 +149,7 @@ std::optional<std::string> peers_problem(const QuorumStanding& own,
   return difference_text(own, *stranger) + ": " + remedy_text(own, *stranger);
 }
 
-std::string waiting_text(const QuorumStanding& own, std::span<const PeerReport> peers) {
+std::string waiting_text(const LocalQuorumState& own, std::span<const PeerReport> peers) {
   std::string text = "the metadata quorum has no leader that this node can reach";
   if (!own.voters.empty()) {
     text += ", and needs " + std::to_string(own.voters.majority()) + " of its " +

@@ -18,7 +18,7 @@ namespace moldau::broker {
 using NodeIds = std::set<base::BrokerId>;
 
 // What this node knows of its place in the quorum, from its settings and its disk.
-struct QuorumStanding {
+struct LocalQuorumState {
   raft::ReplicaKey self;
   bool is_controller = true;
   std::string cluster_id;
@@ -49,16 +49,16 @@ struct PeerReport {
 
 // Checks this node's settings against its disk. Like peers_problem(), it returns an error message
 // with cause and remedy, or nullopt if the node may run.
-[[nodiscard]] std::optional<std::string> own_quorum_problem(const QuorumStanding& own);
+[[nodiscard]] std::optional<std::string> own_quorum_problem(const LocalQuorumState& own);
 // Returns why the peers' reports forbid this node to run, or nullopt. One misconfigured peer does
 // not keep the others from starting: a node fails when too few peers agree with it to form a
 // majority, or when its log is empty and only the peers that disagree have a leader. A voter with
 // an empty log also fails when the others have feature levels that it does not support.
-[[nodiscard]] std::optional<std::string> peers_problem(const QuorumStanding& own,
+[[nodiscard]] std::optional<std::string> peers_problem(const LocalQuorumState& own,
                                                        std::span<const PeerReport> peers);
 
 // Returns the line that a node logs while it has no leader, which names the peers it waits for.
-[[nodiscard]] std::string waiting_text(const QuorumStanding& own,
+[[nodiscard]] std::string waiting_text(const LocalQuorumState& own,
                                        std::span<const PeerReport> peers);
 
 }  // namespace moldau::broker

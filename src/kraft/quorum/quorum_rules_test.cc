@@ -14,13 +14,13 @@ NodeIds node_ids(std::initializer_list<std::int32_t> numbers) {
   return ids;
 }
 
-QuorumStanding first_of(std::initializer_list<std::int32_t> voters, bool has_records) {
-  QuorumStanding own{.self = {.id = base::BrokerId(1)},
-                     .cluster_id = "ours",
-                     .directory = "/data",
-                     .has_records = has_records,
-                     .configured = node_ids(voters),
-                     .names_others = voters.size() > 1};
+LocalQuorumState first_of(std::initializer_list<std::int32_t> voters, bool has_records) {
+  LocalQuorumState own{.self = {.id = base::BrokerId(1)},
+                       .cluster_id = "ours",
+                       .directory = "/data",
+                       .has_records = has_records,
+                       .configured = node_ids(voters),
+                       .names_others = voters.size() > 1};
   for (const base::BrokerId id : own.configured) own.voters.put({.key = {.id = id}});
   return own;
 }
@@ -31,7 +31,7 @@ PeerReport peer_of(std::string cluster_id, bool knows_leader = false) {
           .knows_leader = knows_leader};
 }
 
-bool gives_up(const QuorumStanding& own, const std::vector<PeerReport>& peers) {
+bool gives_up(const LocalQuorumState& own, const std::vector<PeerReport>& peers) {
   return peers_problem(own, peers).has_value();
 }
 
@@ -53,7 +53,7 @@ TEST(QuorumRules, ANodeWithDataIsNotToldToEmptyItself) {
 }
 
 TEST(QuorumRules, AMovedQuorumStartsThoughOthersHaveItsOldAddresses) {
-  QuorumStanding own = first_of({1, 2, 3}, true);
+  LocalQuorumState own = first_of({1, 2, 3}, true);
   own.voters_in_log = true;
   std::vector<PeerReport> peers{peer_of("theirs", true), peer_of("theirs", true)};
   EXPECT_TRUE(gives_up(own, peers));
@@ -69,7 +69,7 @@ TEST(QuorumRules, AVoterThatMissedTheUpgradeMayStart) {
 }
 
 TEST(QuorumRules, FixedVotersGetNoFurtherIdsOnceThereIsData) {
-  const auto refused = [](QuorumStanding own, std::initializer_list<std::int32_t> earlier) {
+  const auto refused = [](LocalQuorumState own, std::initializer_list<std::int32_t> earlier) {
     own.earlier = node_ids(earlier);
     return own_quorum_problem(own).has_value();
   };
@@ -78,7 +78,7 @@ TEST(QuorumRules, FixedVotersGetNoFurtherIdsOnceThereIsData) {
   EXPECT_FALSE(refused(first_of({1, 2, 3}, false), {1}));
   EXPECT_FALSE(refused(first_of({1, 2, 3}, true), {1, 2, 3}));
   EXPECT_FALSE(refused(first_of({1}, true), {1, 2, 3}));
-  QuorumStanding standalone = first_of({1}, true);
+  LocalQuorumState standalone = first_of({1}, true);
   standalone.voters_in_log = true;
   standalone.configured = node_ids({1, 2, 3});
   EXPECT_TRUE(refused(standalone, {}));
@@ -88,7 +88,7 @@ TEST(QuorumRules, AnEmptyVoterJudgesTheNewestLevelsOfItsPeers) {
   std::vector peers{peer_of("ours"), peer_of("ours")};
   peers[0].levels = {{"share.version", 3}};
   peers[0].levels_offset = base::Offset(10);
-  const QuorumStanding empty = first_of({1, 2, 3}, false);
+  const LocalQuorumState empty = first_of({1, 2, 3}, false);
   EXPECT_TRUE(peers_problem(empty, peers).value_or("").contains("share.version=3"));
   EXPECT_EQ(peers_problem(first_of({1, 2, 3}, true), peers), std::nullopt);
   peers[1].levels = {{"kraft.version", 1}};

@@ -89,7 +89,7 @@ base::Offset LogSummary::truncation_offset(const OffsetAndEpoch& leader_end) con
   return local.offset;
 }
 
-std::optional<EpochMark> LogSummary::mark_of(base::LeaderEpoch epoch) const {
+std::optional<EpochFingerprint> LogSummary::mark_of(base::LeaderEpoch epoch) const {
   const auto at = std::ranges::lower_bound(epochs_, epoch, std::ranges::less{}, &EpochStart::epoch);
   auto time = at != epochs_.end() && at->epoch == epoch ? at->began : std::nullopt;
   if (!time) {
@@ -97,7 +97,7 @@ std::optional<EpochMark> LogSummary::mark_of(base::LeaderEpoch epoch) const {
     if (span != committed_.trimmed.end()) time = span->began;
   }
   return time.transform(
-      [epoch](base::Timestamp began) { return EpochMark{.epoch = epoch, .began = began}; });
+      [epoch](base::Timestamp began) { return EpochFingerprint{.epoch = epoch, .began = began}; });
 }
 
 base::LeaderEpoch LogSummary::epoch_before(base::Offset end) const {

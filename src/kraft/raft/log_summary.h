@@ -15,7 +15,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "raft/lineage.h"
+#include "raft/log_identity.h"
 #include "raft/offset_and_epoch.h"
 #include "raft/voter_set.h"
 
@@ -107,7 +107,7 @@ class LogSummary {
   [[nodiscard]] base::Offset truncation_offset(const OffsetAndEpoch& leader_end) const;
 
   // Nothing when the log has not had the first batch of that epoch.
-  [[nodiscard]] std::optional<EpochMark> mark_of(base::LeaderEpoch epoch) const;
+  [[nodiscard]] std::optional<EpochFingerprint> mark_of(base::LeaderEpoch epoch) const;
   // The epoch of the record before `end`; 0 when the log does not have that record.
   [[nodiscard]] base::LeaderEpoch epoch_before(base::Offset end) const;
 

@@ -12,7 +12,7 @@
 
 #include "base/bytes.h"
 #include "base/time.h"
-#include "raft/lineage.h"
+#include "raft/log_identity.h"
 #include "raft/offset_and_epoch.h"
 #include "raft/voter_set.h"
 #include "wire/error_code.h"
@@ -36,13 +36,13 @@ struct VoteRequest {
   base::LeaderEpoch epoch;
   OffsetAndEpoch last;  // end of the candidate's log
   bool pre_vote = false;
-  std::optional<Lineage> sender;
+  std::optional<LogIdentity> sender;
 };
 struct VoteResponse {
   wire::ErrorCode error = wire::ErrorCode::kNone;
   LeaderView view;
   bool granted = false;
-  std::optional<Lineage> sender;
+  std::optional<LogIdentity> sender;
 };
 
 struct BeginQuorumEpochRequest {
@@ -50,12 +50,12 @@ struct BeginQuorumEpochRequest {
   base::LeaderEpoch epoch;
   std::optional<ReplicaKey> voter;
   Endpoints leader_endpoints;
-  std::optional<Lineage> sender;
+  std::optional<LogIdentity> sender;
 };
 struct BeginQuorumEpochResponse {
   wire::ErrorCode error = wire::ErrorCode::kNone;
   LeaderView view;
-  std::optional<Lineage> sender;
+  std::optional<LogIdentity> sender;
 };
 
 struct EndQuorumEpochRequest {
@@ -63,12 +63,12 @@ struct EndQuorumEpochRequest {
   base::LeaderEpoch epoch;
   std::vector<ReplicaKey> preferred;  // most up to date first
   Endpoints leader_endpoints;
-  std::optional<Lineage> sender;
+  std::optional<LogIdentity> sender;
 };
 struct EndQuorumEpochResponse {
   wire::ErrorCode error = wire::ErrorCode::kNone;
   LeaderView view;
-  std::optional<Lineage> sender;
+  std::optional<LogIdentity> sender;
 };
 
 struct FetchRequest {
@@ -80,7 +80,7 @@ struct FetchRequest {
   base::Offset high_watermark{0x7FFFFFFFFFFFFFFF};
   base::Duration wait_max{0};
   std::uint32_t bytes_max = 0;
-  std::optional<Lineage> sender;
+  std::optional<LogIdentity> sender;
 };
 struct FetchResponse {
   wire::ErrorCode error = wire::ErrorCode::kNone;
@@ -90,7 +90,7 @@ struct FetchResponse {
   std::optional<OffsetAndEpoch> diverging;  // truncate to it
   std::optional<SnapshotId> snapshot;       // fetch it
   base::ByteChain records;
-  std::optional<Lineage> sender;
+  std::optional<LogIdentity> sender;
 };
 
 struct FetchSnapshotRequest {
@@ -99,7 +99,7 @@ struct FetchSnapshotRequest {
   SnapshotId id;
   std::int64_t position = 0;
   std::uint32_t bytes_max = 0;
-  std::optional<Lineage> sender;
+  std::optional<LogIdentity> sender;
 };
 struct FetchSnapshotResponse {
   wire::ErrorCode error = wire::ErrorCode::kNone;
@@ -108,7 +108,7 @@ struct FetchSnapshotResponse {
   std::int64_t size = 0;
   std::int64_t position = 0;
   base::ByteChain bytes;
-  std::optional<Lineage> sender;
+  std::optional<LogIdentity> sender;
 };
 
 struct DescribeQuorumRequest {};
@@ -154,9 +154,9 @@ using Response =
 
 // Of a Request or a Response; null when it names none.
 template <class Message>
-[[nodiscard]] const Lineage* sender_of(const Message& message [[clang::lifetimebound]]) {
+[[nodiscard]] const LogIdentity* sender_of(const Message& message [[clang::lifetimebound]]) {
   return std::visit(
-      [](const auto& each) -> const Lineage* {
+      [](const auto& each) -> const LogIdentity* {
         if constexpr (requires { each.sender; }) return each.sender ? &*each.sender : nullptr;
         return nullptr;
       },

@@ -83,9 +83,9 @@ void drop_stored_leader(Response& response, const LeaderAndEpoch& known) {
 
 void Raft::handle(input::PeerRequest input) {
   if (reject_foreign(input)) return;
-  if (const Lineage* sender = sender_of(input.request);
+  if (const LogIdentity* sender = sender_of(input.request);
       sender != nullptr && sender->replica.id != options_.self.id) {
-    hear_testimony(*sender);
+    handle_progress_report(*sender);
     hear_address(*sender);
   }
   const RequestId id = input.id;
@@ -117,9 +117,9 @@ void Raft::handle(input::PeerRequest input) {
 void Raft::handle(input::PeerResponse input) {
   // What the sender knows and where it listens is worth as much in a late response.
   const auto* response = std::get_if<Response>(&input.result);
-  if (const Lineage* sender = response == nullptr ? nullptr : sender_of(*response);
+  if (const LogIdentity* sender = response == nullptr ? nullptr : sender_of(*response);
       sender != nullptr && sender->replica.id != options_.self.id && !why_foreign(*sender)) {
-    hear_testimony(*sender);
+    handle_progress_report(*sender);
     if (sender->replica.id != input.from) hear_address(*sender);
     if (met_leader_ && sender->testimony && sender->testimony->just_started) {
       drop_stored_leader(std::get<Response>(input.result), leader_and_epoch());

@@ -295,10 +295,10 @@ class Raft {
   [[nodiscard]] base::Instant remaining_or_new_deadline();
 
   // foreign_logs.cc
-  [[nodiscard]] Lineage lineage(base::LeaderEpoch marked) const;
+  [[nodiscard]] LogIdentity lineage(base::LeaderEpoch marked) const;
   void sign_output();
-  [[nodiscard]] std::optional<std::string> why_foreign(const Lineage& peer) const;
-  [[nodiscard]] bool note_if_foreign(const Lineage& peer);
+  [[nodiscard]] std::optional<std::string> why_foreign(const LogIdentity& peer) const;
+  [[nodiscard]] bool note_if_foreign(const LogIdentity& peer);
   // Each is true when the sender has another log. The message has then been dealt with.
   [[nodiscard]] bool reject_foreign(const input::PeerRequest& input);
   [[nodiscard]] bool reject_foreign(base::BrokerId from, const Response& response);
@@ -306,7 +306,7 @@ class Raft {
   [[nodiscard]] bool keeps_committed(base::Offset end);
 
   // restored_voters.cc
-  void hear_testimony(const Lineage& peer);
+  void handle_progress_report(const LogIdentity& peer);
   void check_own_progress();
   // Whether that progress belongs to a history that the quorum has given up.
   [[nodiscard]] bool is_abandoned(OffsetAndEpoch reached) const;
@@ -319,7 +319,7 @@ class Raft {
 
   // moved_voters.cc
   [[nodiscard]] std::optional<HostPort> address_of_voter(const VoterNode& voter) const;
-  void hear_address(const Lineage& peer);
+  void hear_address(const LogIdentity& peer);
   void forget_corrected_addresses();
   // No effect once this replica has fetched from its leader.
   void relocate_leader(Endpoints endpoints);
@@ -429,14 +429,14 @@ class Raft {
   std::optional<base::CorrelationId> current_fetch_;
   std::set<ReplicaKey> logged_foreign_;      // at most kVotersMax
   std::set<base::BrokerId> foreign_voters_;  // since this replica last had a leader
-  Witnessed witnessed_;
+  VoterProgress witnessed_;
   // The last leader that this replica was in touch with, and when it would have missed it.
   struct {
     base::LeaderEpoch epoch{0};
     base::Instant holds_until{};
   } last_leader_;
   // These three end when this replica has a leader.
-  std::map<base::BrokerId, Testimony> testimonies_;  // the latest of each other voter
+  std::map<base::BrokerId, ProgressReport> testimonies_;  // the latest of each other voter
   bool accepts_loss_ = false;
   bool distrusted_majority_ = false;      // a majority has granted its pre-votes, and did not count
   std::map<ReplicaKey, HostPort> moved_;  // where voters have said that they listen

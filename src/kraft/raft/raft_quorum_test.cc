@@ -235,7 +235,7 @@ void back_up_or_restore(TestQuorum& quorum, std::int32_t voters, std::optional<T
   for (std::int32_t other = 1; other <= voters; ++other) {
     if (other == id) continue;
     const TestNode& node = quorum.at(other);
-    const Witnessed& known = node.disk.committed.witnessed;
+    const VoterProgress& known = node.disk.committed.witnessed;
     if (known.of(base::BrokerId(id)) <= std::max(end, snapshot)) return;
   }
   quorum.crash(id);

@@ -14,24 +14,24 @@ constexpr unsigned kAcceptsLossFlag = 4;
 
 }  // namespace
 
-void Witnessed::raise(base::BrokerId voter, OffsetAndEpoch reached) {
+void VoterProgress::raise(base::BrokerId voter, OffsetAndEpoch reached) {
   // No record has epoch 0. It stands for an epoch that the log no longer knows.
   if (reached.epoch.value() <= 0 || reached <= of(voter)) return;
   if (progress.size() < kWitnessedVotersMax || progress.contains(voter)) progress[voter] = reached;
 }
 
-OffsetAndEpoch Witnessed::of(base::BrokerId voter) const {
+OffsetAndEpoch VoterProgress::of(base::BrokerId voter) const {
   const auto found = progress.find(voter);
   return found == progress.end() ? OffsetAndEpoch{} : found->second;
 }
 
-OffsetAndEpoch Witnessed::furthest() const {
+OffsetAndEpoch VoterProgress::furthest() const {
   OffsetAndEpoch found;
   for (const auto& [voter, reached] : progress) found = std::max(found, reached);
   return found;
 }
 
-std::vector<std::byte> encode_testimony(const Testimony& testimony) {
+std::vector<std::byte> encode_progress_report(const ProgressReport& testimony) {
   const unsigned flags = (testimony.witnessed.restored ? kRestoredFlag : 0U) |
                          (testimony.just_started ? kJustStartedFlag : 0U) |
                          (testimony.accepts_loss ? kAcceptsLossFlag : 0U);
@@ -44,14 +44,14 @@ std::vector<std::byte> encode_testimony(const Testimony& testimony) {
   return {encoded.span().begin(), encoded.span().end()};
 }
 
-std::optional<Testimony> decode_testimony(base::Bytes bytes) {
+std::optional<ProgressReport> decode_progress_report(base::Bytes bytes) {
   const auto body = wire::testimony_body_in(
       {{.tag = wire::kTestimonyTag, .bytes = base::SharedBytes::copy_of(bytes)}});
   if (!body) return std::nullopt;
   const unsigned flags = body->flags;
-  Testimony testimony{.witnessed = {.restored = (flags & kRestoredFlag) != 0},
-                      .just_started = (flags & kJustStartedFlag) != 0,
-                      .accepts_loss = (flags & kAcceptsLossFlag) != 0};
+  ProgressReport testimony{.witnessed = {.restored = (flags & kRestoredFlag) != 0},
+                           .just_started = (flags & kJustStartedFlag) != 0,
+                           .accepts_loss = (flags & kAcceptsLossFlag) != 0};
   for (const auto& [voter, epoch, end] : body->voters) {
     testimony.witnessed.raise(voter, {.offset = end, .epoch = epoch});
   }

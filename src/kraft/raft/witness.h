@@ -21,7 +21,7 @@ namespace moldau::raft {
 inline constexpr std::size_t kWitnessedVotersMax = 29;
 
 // What a replica knows of the voters' progress. It is stored on disk and survives a restart.
-struct Witnessed {
+struct VoterProgress {
   // Maps each voter to the end of the committed records that it is known to have had on its disk.
   std::map<base::BrokerId, OffsetAndEpoch> progress;
   // True if this replica was found to have a shorter log than it once had, and has not caught up
@@ -32,27 +32,27 @@ struct Witnessed {
   [[nodiscard]] OffsetAndEpoch of(base::BrokerId voter) const;
   // Returns the highest progress of any voter. The log of every legitimate leader reaches it.
   [[nodiscard]] OffsetAndEpoch furthest() const;
-  friend bool operator==(const Witnessed&, const Witnessed&) = default;
+  friend bool operator==(const VoterProgress&, const VoterProgress&) = default;
 };
 
 // What a replica sends to its peers in each Raft message, so that they can detect restored voters.
-struct Testimony {
-  Witnessed witnessed;
+struct ProgressReport {
+  VoterProgress witnessed;
   // True if the sender has not met a leader since its start. Its disk may then have been restored
   // without its knowing.
   bool just_started = false;
   // True if the operator has told the sender to count the votes of restored voters, at the risk of
   // losing metadata.
   bool accepts_loss = false;
-  friend bool operator==(const Testimony&, const Testimony&) = default;
+  friend bool operator==(const ProgressReport&, const ProgressReport&) = default;
 };
 
 // The encoding has a byte of flags, a byte for the number of voters, and 16 bytes for each voter.
 // The format is frozen; see docs/formats.md.
 inline constexpr std::size_t kTestimonyHeadBytes = 2;
 inline constexpr std::size_t kTestimonyVoterBytes = 16;
-[[nodiscard]] std::vector<std::byte> encode_testimony(const Testimony& testimony);
+[[nodiscard]] std::vector<std::byte> encode_progress_report(const ProgressReport& testimony);
 // Returns nullopt if the input is too short. Bytes after the last voter are ignored.
-[[nodiscard]] std::optional<Testimony> decode_testimony(base::Bytes bytes);
+[[nodiscard]] std::optional<ProgressReport> decode_progress_report(base::Bytes bytes);
 
 }  // namespace moldau::raft

@@ -56,15 +56,15 @@ class Comeback : public testing::TestQuorum {
 };
 
 TEST(Witness, ATestimonyThatIsCutShortIsNone) {
-  Testimony testimony{.witnessed = {.restored = true}, .accepts_loss = true};
+  ProgressReport testimony{.witnessed = {.restored = true}, .accepts_loss = true};
   for (int id = 0; id < 40; ++id) {
     testimony.witnessed.raise(base::BrokerId(id), {base::Offset(id), base::LeaderEpoch(2)});
   }
   EXPECT_EQ(testimony.witnessed.progress.size(), kWitnessedVotersMax);
-  const std::vector<std::byte> bytes = encode_testimony(testimony);
-  EXPECT_EQ(decode_testimony(bytes), testimony);
+  const std::vector<std::byte> bytes = encode_progress_report(testimony);
+  EXPECT_EQ(decode_progress_report(bytes), testimony);
   for (std::size_t size = 0; size < bytes.size(); ++size) {
-    EXPECT_EQ(decode_testimony(base::Bytes(bytes).first(size)), std::nullopt);
+    EXPECT_EQ(decode_progress_report(base::Bytes(bytes).first(size)), std::nullopt);
   }
 }
 
@@ -274,7 +274,7 @@ TEST(Witness, ProgressThatContradictsTheCommittedLogIsIgnored) {
   Comeback quorum(1);
   quorum.crash_each({1, 2, 3, 4});
   quorum.start_each({1, 2});
-  Lineage sender{.replica = quorum.at(3).key, .testimony = Testimony{}};
+  LogIdentity sender{.replica = quorum.at(3).key, .testimony = ProgressReport{}};
   const OffsetAndEpoch given_up{quorum.at(1).disk.committed.end.offset, base::LeaderEpoch(9)};
   for (const int id : {1, 2, 3}) sender.testimony->witnessed.raise(base::BrokerId(id), given_up);
   quorum.ask(1, VoteRequest{.candidate = sender.replica,
@@ -292,10 +292,10 @@ TEST(MovedVoters, AreDialledOnlyAtAnAddressOfTheSameListener) {
     const int follower = leader % 3 + 1;
     quorum.crash_each({1, 2, 3, 4});
     quorum.start(follower);
-    const ToldAddress told{.listener = listener, .at = {.host = "elsewhere", .port = 1}};
+    const AnnouncedAddress told{.listener = listener, .at = {.host = "elsewhere", .port = 1}};
     const ReplicaKey sender = quorum.at(leader).key;
     quorum.ask(follower, VoteRequest{.candidate = sender,
-                                     .sender = Lineage{.replica = sender, .address = told}});
+                                     .sender = LogIdentity{.replica = sender, .address = told}});
     EXPECT_EQ(quorum.at(follower).raft->view().endpoints.at("CONTROLLER") == told.at,
               listener == "CONTROLLER");
   }

@@ -122,7 +122,7 @@ rt::Task<Result<void>> remove_aside(rt::Disk* disk, AsideFile file) {
   co_return co_await internal::remove_if_there(*disk, file.path);
 }
 
-rt::Task<Result<void>> cut_stray_before(rt::Disk* disk, AsideFile file, std::uint64_t position) {
+rt::Task<Result<void>> trim_stray_before(rt::Disk* disk, AsideFile file, std::uint64_t position) {
   const auto opened = co_await disk->open(file.path, rt::OpenMode::kRead);
   if (!opened) co_return io_error("open", file.path, opened.error());
   const auto size = co_await disk->size(*opened);

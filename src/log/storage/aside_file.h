@@ -55,7 +55,7 @@ struct AsideBatches {
                                                           Keep keep);
 // Removes the bytes before `position` from a segment of a stray directory, by replacing the file
 // with a copy of the rest.
-[[nodiscard]] rt::Task<Result<void>> cut_stray_before(rt::Disk* disk, AsideFile file,
-                                                      std::uint64_t position);
+[[nodiscard]] rt::Task<Result<void>> trim_stray_before(rt::Disk* disk, AsideFile file,
+                                                       std::uint64_t position);
 
 }  // namespace moldau::storage

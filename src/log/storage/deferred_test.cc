@@ -199,10 +199,10 @@ TEST_F(Deferred, AStrayHasThem) {
 TEST_F(Deferred, AForkHasThem) {
   begin();
   ForkProgress progress;
-  const ForkTerms terms{.name = base::TopicName("f"),
-                        .id = base::TopicId(uuid(200)),
-                        .end = Offset(8),
-                        .last_epoch = LeaderEpoch(0)};
+  const ForkSpec terms{.name = base::TopicName("f"),
+                       .id = base::TopicId(uuid(200)),
+                       .end = Offset(8),
+                       .last_epoch = LeaderEpoch(0)};
   const auto staged = world_.run(0, stage_fork(log_, terms, &progress, {}));
   ASSERT_TRUE(staged) << staged.error().message;
   EXPECT_EQ(in_file(staged->path.substr(kPath.size() + 1) + "/00000000000000000000.log"), 8U);

@@ -61,7 +61,7 @@ class ProducersUpto final : public internal::BatchVisitor {
 
 class ForkStaging {
  public:
-  ForkStaging(Log* source, internal::LogState* log, ForkTerms terms, ForkProgress* progress,
+  ForkStaging(Log* source, internal::LogState* log, ForkSpec terms, ForkProgress* progress,
               rt::StopToken token)
       : source_(source),
         log_(log),
@@ -101,7 +101,7 @@ class ForkStaging {
 
   Log* source_;
   internal::LogState* log_;
-  ForkTerms terms_;
+  ForkSpec terms_;
   ForkProgress* progress_;
   rt::StopToken token_;
   std::uint64_t truncations_;
@@ -445,7 +445,7 @@ rt::Task<Result<void>> ForkStaging::finish(std::string staged) {
 
 }  // namespace
 
-rt::Task<Result<StagedFork>> stage_fork(Log* source, ForkTerms terms, ForkProgress* progress,
+rt::Task<Result<StagedFork>> stage_fork(Log* source, ForkSpec terms, ForkProgress* progress,
                                         rt::StopToken token) {
   CO_TRY(co_await source->prepare());
   internal::LogState& log = *source->state_;

@@ -23,7 +23,7 @@ namespace moldau::storage {
 class Log;
 
 // Describes the new topic, and the offsets [start, end) that it takes from the source.
-struct ForkTerms {
+struct ForkSpec {
   base::TopicName name;
   base::TopicId id;
   base::Offset start{0};
@@ -49,7 +49,7 @@ struct StagedFork {
 // Builds the staged directory. Call it on the source's loop. Until it returns, the source keeps its
 // segments as they are: compaction, retention and DeleteRecords wait. An error leaves no files
 // behind.
-[[nodiscard]] rt::Task<Result<StagedFork>> stage_fork(Log* source, ForkTerms terms,
+[[nodiscard]] rt::Task<Result<StagedFork>> stage_fork(Log* source, ForkSpec terms,
                                                       ForkProgress* progress, rt::StopToken token);
 
 // Removes a staged directory durably. A crash never leaves a part of it under that name. Returns

@@ -50,7 +50,7 @@ class Forked : public ::testing::Test {
     log.set_high_watermark(log.end_offset());
     world_.simulation.run_for(20ms);
   }
-  [[nodiscard]] static ForkTerms terms(std::int64_t end) {
+  [[nodiscard]] static ForkSpec terms(std::int64_t end) {
     return {.name = base::TopicName("f"),
             .id = base::TopicId(uuid(200)),
             .end = Offset(end),

@@ -37,7 +37,7 @@ class JournalComparison {
  private:
   struct ComparedLog {
     std::string name;
-    std::map<base::Offset, LackedBatches> segments;
+    std::map<base::Offset, MissingBatches> segments;
   };
 
   static std::string name_of(const ComparedLog& log, base::Offset base) {

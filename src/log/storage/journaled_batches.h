@@ -17,10 +17,10 @@
 namespace moldau::storage {
 
 // The batches that one segment's file lacks, by their positions in that file.
-using LackedBatches = std::map<std::uint64_t, record::BatchView>;
+using MissingBatches = std::map<std::uint64_t, record::BatchView>;
 // The missing batches of each segment, by its path within the data directory. A segment without a
 // file is left out.
-using JournaledBatches = std::map<std::string, LackedBatches>;
+using JournaledBatches = std::map<std::string, MissingBatches>;
 
 // Returns an empty map if there is no journal, if a clean stop has sealed it, or if its header is
 // not understood. `only_log` limits the search to the log whose directory has that name; empty

@@ -343,7 +343,7 @@ class Log {
   friend class TierAccess;
   friend struct internal::StoreState;
   friend struct LogTestPeer;
-  friend rt::Task<Result<StagedFork>> stage_fork(Log* source, ForkTerms terms,
+  friend rt::Task<Result<StagedFork>> stage_fork(Log* source, ForkSpec terms,
                                                  ForkProgress* progress, rt::StopToken token);
   explicit Log(std::unique_ptr<internal::LogState> state);
   [[nodiscard]] rt::Task<Result<void>> load_unless_prepared();

@@ -275,7 +275,7 @@ class LogCheck {
     const auto found =
         notes_->journaled.find(name + "/" + internal::file_name(base, internal::kLogSuffix));
     if (found == notes_->journaled.end()) return;
-    const LackedBatches& batches = found->second;
+    const MissingBatches& batches = found->second;
     for (auto at = batches.find(position); at != batches.end(); at = batches.find(position)) {
       const record::BatchHeader& header = at->second.header();
       if (!walk.visit({.header = header, .position = position, .size = header.size()})) return;

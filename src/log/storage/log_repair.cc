@@ -49,7 +49,7 @@ rt::Task<Result<void>> Log::fill(std::vector<Patch> patches, base::Offset compac
 const std::vector<base::Offset>& Log::wanted() const { return state_->wanted_notes; }
 
 void Log::want(base::Offset offset) {
-  internal::want_later(*state_, offset);
+  internal::note_wanted_later(*state_, offset);
   state_->notes_unsaved = true;
 }
 

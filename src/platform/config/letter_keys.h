@@ -6,11 +6,11 @@
 
 namespace moldau::config {
 
-inline constexpr std::string_view kLetterTopicKey = "errors.deadletterqueue.topic.name";
-inline constexpr std::string_view kLetterCopyKey = "errors.deadletterqueue.copy.record.enable";
+inline constexpr std::string_view kDeadLetterTopicKey = "errors.deadletterqueue.topic.name";
+inline constexpr std::string_view kDeadLetterCopyKey = "errors.deadletterqueue.copy.record.enable";
 
-[[nodiscard]] constexpr bool orders_letters(std::string_view key) {
-  return key == kLetterTopicKey || key == kLetterCopyKey;
+[[nodiscard]] constexpr bool is_dead_letter_key(std::string_view key) {
+  return key == kDeadLetterTopicKey || key == kDeadLetterCopyKey;
 }
 
 }  // namespace moldau::config

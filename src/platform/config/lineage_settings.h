@@ -16,7 +16,7 @@ namespace moldau::config {
 
 // All topic settings of moldau.version 3 have this prefix. Lowering the version removes them.
 inline constexpr std::string_view kLineageKeyPrefix = "moldau.link.lineage.";
-// Holds the topic's terms, in the text format of link_state/lineage.h.
+// Holds the topic's terms, in the text format of link_state/promotion_history.h.
 inline constexpr std::string_view kLineageTermsKey = "moldau.link.lineage.terms";
 // Holds the ids of the topics that a mirror topic's records pass through, from its direct source to
 // the topic that producers write.

@@ -7,8 +7,8 @@
 namespace moldau::config {
 
 // Holds the history of promotions with which a topic was restored, in the text format of
-// link_state/lineage.h. It is a separate setting, because an older release would mistake a restore
-// for a promotion, and fail back to it.
+// link_state/promotion_history.h. It is a separate setting, because an older release would mistake
+// a restore for a promotion, and fail back to it.
 inline constexpr std::string_view kRestoredTermsKey = "moldau.link.restored.terms";
 // Holds, for a restored topic, the lowest leader epoch whose producers the topic inherits. Lower
 // epochs are those of a fork's source.

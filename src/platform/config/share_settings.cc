@@ -85,8 +85,8 @@ ShareGroupSettings resolve_share_group(const Layers& broker, const Values& own) 
   settings.offset_reset = offset_reset_of(text("share.auto.offset.reset"));
   settings.read_committed = text("share.isolation.level") == "read_committed";
   settings.renews = flag("share.renew.acknowledge.enable").value_or(true);
-  settings.dead_letter_topic = text(kLetterTopicKey);
-  settings.dead_letter_copies_record = flag(kLetterCopyKey).value_or(false);
+  settings.dead_letter_topic = text(kDeadLetterTopicKey);
+  settings.dead_letter_copies_record = flag(kDeadLetterCopyKey).value_or(false);
   settings.dead_letter_prefix =
       trim(broker.get("errors.deadletterqueue.topic.name.prefix").value_or(""));
   constexpr std::string_view kCreates = "errors.deadletterqueue.auto.create.topics.enable";

@@ -13,7 +13,7 @@ inline constexpr std::string_view kMoldauVersionFeature = "moldau.version";
 inline constexpr std::int16_t kEncryptedLinksLevel = 2;
 // From this level on, linked topics keep their whole history of promotions. Release 0.3.0 supports
 // levels up to 2.
-inline constexpr std::int16_t kLineageLevel = 3;
+inline constexpr std::int16_t kPromotionHistoryLevel = 3;
 // From this level on, topics may require schemas. Release 0.4.0 supports levels up to 3.
 inline constexpr std::int16_t kSchemaChecksLevel = 4;
 // From this level on, tiered topics use Moldau's tiered storage; below it, Apache Kafka's. Release

@@ -40,15 +40,15 @@ bool lies_in(const base::DirectoryId& recorded, const base::DirectoryId& directo
   return recorded == directory || recorded == withdrawn_from(directory);
 }
 
-Whereabouts whereabouts_of(const Image& image, base::BrokerId broker,
-                           const base::DirectoryId& recorded) {
+ReplicaLocation location_of_replica(const Image& image, base::BrokerId broker,
+                                    const base::DirectoryId& recorded) {
   const BrokerRegistration* registration = image.broker(broker);
   if (registration == nullptr) return {.active = false, .place = Place::kLost};
   return {.active = registration->active(), .place = place_of(*registration, recorded)};
 }
 
 ReplicaStatus status_of(const Candidates& candidates, base::BrokerId broker,
-                        Whereabouts whereabouts) {
+                        ReplicaLocation whereabouts) {
   Presence presence = Presence::kActive;
   if (whereabouts.place == Place::kWithdrawn) presence = Presence::kWithdrawn;
   if (!whereabouts.active) presence = Presence::kFenced;
@@ -60,7 +60,7 @@ ReplicaStatus status_of(const Image& image, const Partition& partition, base::Br
                     .eligible = partition.eligible_leader_replicas.span(),
                     .last_known_elr = partition.last_known_elr.span(),
                     .adding = partition.adding_replicas.span()},
-                   broker, whereabouts_of(image, broker, partition.directory_of(broker)));
+                   broker, location_of_replica(image, broker, partition.directory_of(broker)));
 }
 
 std::expected<Mandate, NoMandate> may_lead(ReplicaStatus status, Election election) {

@@ -60,15 +60,15 @@ struct Candidates {
   std::span<const base::BrokerId> adding;
 };
 
-struct Whereabouts {
+struct ReplicaLocation {
   bool active = false;
   Place place = Place::kOnline;
 };
 
-[[nodiscard]] Whereabouts whereabouts_of(const Image& image, base::BrokerId broker,
-                                         const base::DirectoryId& recorded);
+[[nodiscard]] ReplicaLocation location_of_replica(const Image& image, base::BrokerId broker,
+                                                  const base::DirectoryId& recorded);
 [[nodiscard]] ReplicaStatus status_of(const Candidates& candidates, base::BrokerId broker,
-                                      Whereabouts whereabouts);
+                                      ReplicaLocation whereabouts);
 [[nodiscard]] ReplicaStatus status_of(const Image& image, const Partition& partition,
                                       base::BrokerId broker);
 

@@ -55,7 +55,7 @@ Result<std::unique_ptr<LocalCopy>> LocalCopy::create(bool latest, std::size_t pr
   return copy;
 }
 
-Result<void> LocalCopy::add(const Row& row, std::span<const std::optional<Mark>> marks) {
+Result<void> LocalCopy::add(const Row& row, std::span<const std::optional<ProbeHash>> hashes) {
   const record::RecordView& record = row.record;
   if (latest_ && !record.key) return {};
   sqlite3_stmt* insert = insert_.get();
@@ -66,8 +66,8 @@ Result<void> LocalCopy::add(const Row& row, std::span<const std::optional<Mark>>
   bind_bytes(insert, 5, record.value);
   sqlite3_bind_int(insert, 6, record.header_count);
   bind_bytes(insert, 7, record.header_bytes);
-  for (int at = 8; const std::optional<Mark>& mark : marks) {
-    mark ? sqlite3_bind_int64(insert, at++, *mark) : sqlite3_bind_null(insert, at++);
+  for (int at = 8; const std::optional<ProbeHash>& hash : hashes) {
+    hash ? sqlite3_bind_int64(insert, at++, *hash) : sqlite3_bind_null(insert, at++);
   }
   sqlite3_step(insert);
   if (sqlite3_reset(insert) != SQLITE_OK) return last_error(database_.get(), ErrorKind::kFailed);
@@ -110,7 +110,7 @@ Result<std::unique_ptr<Rows>> LocalCopy::open(const Filter& filter) {
     sqlite3_bind_blob64(statement.get(), 1, filter.key->data(), filter.key->size(),
                         SQLITE_TRANSIENT);
   } else if (filter.probe) {
-    sqlite3_bind_int64(statement.get(), 1, filter.mark);
+    sqlite3_bind_int64(statement.get(), 1, filter.hash);
   } else if (by_place) {
     sqlite3_bind_int64(statement.get(), 1, filter.partition.low);
     sqlite3_bind_int64(statement.get(), 2, filter.offset.low);

@@ -17,9 +17,9 @@ class LocalCopy {
   // With `latest` its rows are the newest record of each key that is not deleted.
   [[nodiscard]] static Result<std::unique_ptr<LocalCopy>> create(bool latest, std::size_t probes);
 
-  // Each partition's in the order of their offsets; not while a pass is under way. It has a mark
+  // Each partition's in the order of their offsets; not while a pass is under way. It has a hash
   // for each probe.
-  [[nodiscard]] Result<void> add(const Row& row, std::span<const std::optional<Mark>> marks);
+  [[nodiscard]] Result<void> add(const Row& row, std::span<const std::optional<ProbeHash>> hashes);
   // Removes the partition's records below that offset; not while a pass is under way.
   [[nodiscard]] Result<void> drop_below(std::size_t partition, base::Offset start);
   // It outlives the rows.

@@ -60,14 +60,14 @@ rt::Task<ClientResult<Extent>> LogWatch::look(client::TopicInfo topic) {
 }
 
 rt::Task<ClientResult<Extent>> LogWatch::measure(const client::TopicInfo* topic) {
-  ClientResult<Marks> starts;
-  ClientResult<Marks> listed;
+  ClientResult<ListedOffsets> starts;
+  ClientResult<ListedOffsets> listed;
   rt::Scope calls(cluster_->loop());
   calls.spawn(list(topic, kEdgeStart, &starts));
   calls.spawn(list(topic, kEdgeEnd, &listed));
   calls.spawn(refresh(topic->name));
   co_await calls.join();
-  Marks ends = CO_TRY(std::move(listed));
+  ListedOffsets ends = CO_TRY(std::move(listed));
   if (!starts) co_return std::unexpected(starts.error());
   if (CO_TRY(co_await was_truncated(topic, &ends))) {
     ++truncations_;
@@ -86,13 +86,13 @@ rt::Task<ClientResult<Extent>> LogWatch::measure(const client::TopicInfo* topic)
 }
 
 rt::Task<> LogWatch::list(const client::TopicInfo* topic, base::Timestamp edge,
-                          ClientResult<Marks>* into) {
+                          ClientResult<ListedOffsets>* into) {
   *into = co_await offsets_at(topic, edge);
 }
 
-rt::Task<ClientResult<LogWatch::Marks>> LogWatch::offsets_at(const client::TopicInfo* topic,
-                                                             base::Timestamp edge) {
-  Marks marks(topic->partitions.size());
+rt::Task<ClientResult<LogWatch::ListedOffsets>> LogWatch::offsets_at(const client::TopicInfo* topic,
+                                                                     base::Timestamp edge) {
+  ListedOffsets found(topic->partitions.size());
   const ByLeader leaders = CO_TRY(by_leader(*topic));
   for (const auto& [leader, partitions] : leaders) {
     wire::ListOffsetsRequest request;
@@ -113,15 +113,15 @@ rt::Task<ClientResult<LogWatch::Marks>> LogWatch::offsets_at(const client::Topic
         if (said.error_code != wire::ErrorCode::kNone) {
           co_return refused_at(*topic, slot, said.error_code);
         }
-        if (slot < marks.size()) marks[slot] = {.offset = said.offset, .epoch = said.leader_epoch};
+        if (slot < found.size()) found[slot] = {.offset = said.offset, .epoch = said.leader_epoch};
       }
     }
   }
-  for (std::size_t i = 0; i < marks.size(); ++i) {
-    if (marks[i].offset >= base::Offset(0)) continue;
+  for (std::size_t i = 0; i < found.size(); ++i) {
+    if (found[i].offset >= base::Offset(0)) continue;
     co_return refused_at(*topic, i, wire::ErrorCode::kOffsetNotAvailable);
   }
-  co_return marks;
+  co_return found;
 }
 
 // ListOffsets goes by the name, so only Metadata shows that the topic is another one now.
@@ -133,10 +133,10 @@ rt::Task<> LogWatch::refresh(base::TopicName topic) {
 }
 
 rt::Task<ClientResult<bool>> LogWatch::was_truncated(const client::TopicInfo* topic,
-                                                     const Marks* ends) {
+                                                     const ListedOffsets* ends) {
   std::map<base::BrokerId, wire::OffsetForLeaderEpochRequest> requests;
   for (std::size_t i = 0; i < std::min(ends_.size(), ends->size()); ++i) {
-    const Mark& before = ends_[i];
+    const ListedOffset& before = ends_[i];
     if ((*ends)[i].offset < before.offset) co_return true;
     if ((*ends)[i].epoch == before.epoch || before.epoch == base::kNoLeaderEpoch ||
         before.offset == base::Offset(0)) {

@@ -21,24 +21,24 @@ class LogWatch {
 
  private:
   // An offset, and the leader's epoch when it told it.
-  struct Mark {
+  struct ListedOffset {
     base::Offset offset{-1};
     base::LeaderEpoch epoch = base::kNoLeaderEpoch;
   };
-  using Marks = std::vector<Mark>;
+  using ListedOffsets = std::vector<ListedOffset>;
 
   rt::Task<client::ClientResult<Extent>> measure(const client::TopicInfo* topic);
   rt::Task<> list(const client::TopicInfo* topic, base::Timestamp edge,
-                  client::ClientResult<Marks>* into);
-  rt::Task<client::ClientResult<Marks>> offsets_at(const client::TopicInfo* topic,
-                                                   base::Timestamp edge);
+                  client::ClientResult<ListedOffsets>* into);
+  rt::Task<client::ClientResult<ListedOffsets>> offsets_at(const client::TopicInfo* topic,
+                                                           base::Timestamp edge);
   rt::Task<> refresh(base::TopicName topic);
   rt::Task<client::ClientResult<bool>> was_truncated(const client::TopicInfo* topic,
-                                                     const Marks* ends);
+                                                     const ListedOffsets* ends);
   rt::Task<client::ClientResult<void>> check_whole(const client::TopicInfo* topic);
 
   client::Cluster* cluster_;
-  Marks ends_;
+  ListedOffsets ends_;
   std::uint64_t truncations_ = 0;
   bool whole_ = false;  // its leaders have said so, and no end or epoch has put that in doubt since
 };

@@ -46,33 +46,33 @@ std::string with_parameter(const syntax::Expr& operand,
   return expression.append(copied, operand.text.end());
 }
 
-std::string spelling_for_mark(double real) {
+std::string spelling_for_hash(double real) {
   const bool whole = real == std::floor(real) && real >= -0x1p63 && real < 0x1p63;
   // So many digits has a real that is compared as text.
   return whole ? std::to_string(static_cast<std::int64_t>(real)) : fmt::format("{:.15g}", real);
 }
 
 // Empty for a value that has only one spelling.
-std::string spelling_for_mark(const Typed& value) {
+std::string spelling_for_hash(const Typed& value) {
   if (value.kind == Kind::kInteger) return std::to_string(value.integer);
-  if (value.kind == Kind::kReal) return spelling_for_mark(value.real);
+  if (value.kind == Kind::kReal) return spelling_for_hash(value.real);
   std::string key;
   if (const auto instant = instant_of(value.text)) append_sort_key(key, *instant);
   const Digits digits = Digits::of(value.text);
   if (!digits.complete) return key;
   const auto integer = digits.is_whole() ? digits.truncated() : std::nullopt;
-  return integer ? std::to_string(*integer) : spelling_for_mark(beside_integers(digits));
+  return integer ? std::to_string(*integer) : spelling_for_hash(beside_integers(digits));
 }
 
 }  // namespace
 
-Mark with_value(Mark mark, sqlite3_value* value) {
+ProbeHash with_value(ProbeHash hash, sqlite3_value* value) {
   const Typed given = Typed::plain(value);
-  const std::string spelling = spelling_for_mark(given);
+  const std::string spelling = spelling_for_hash(given);
   const std::string_view bytes = spelling.empty() ? given.text : spelling;
   const std::uint64_t mixed =
-      static_cast<std::uint64_t>(mark) * 31 + std::hash<std::string_view>()(bytes);
-  return static_cast<Mark>(mixed | 1);
+      static_cast<std::uint64_t>(hash) * 31 + std::hash<std::string_view>()(bytes);
+  return static_cast<ProbeHash>(mixed | 1);
 }
 
 Result<void> Probes::install() {
@@ -172,15 +172,15 @@ Result<void> Probes::bind(sqlite3_stmt* statement, const base::TopicName& topic,
   return {};
 }
 
-Result<std::optional<Mark>> Probes::mark_of(const base::TopicName& topic, const Row& row,
-                                            const Probe& probe) {
-  Mark mark = 0;
+Result<std::optional<ProbeHash>> Probes::hash_of(const base::TopicName& topic, const Row& row,
+                                                 const Probe& probe) {
+  ProbeHash hash = 0;
   for (const ProbePart& part : probe) {
     sqlite3_stmt* statement = statements_[part.expression].get();
     TRY(bind(statement, topic, row, part.column));
     const bool has_value =
         sqlite3_step(statement) == SQLITE_ROW && sqlite3_column_type(statement, 0) != SQLITE_NULL;
-    if (has_value) mark = with_value(mark, sqlite3_column_value(statement, 0));
+    if (has_value) hash = with_value(hash, sqlite3_column_value(statement, 0));
     if (sqlite3_reset(statement) == SQLITE_OK) {
       if (has_value) continue;
       return std::nullopt;
@@ -195,7 +195,7 @@ Result<std::optional<Mark>> Probes::mark_of(const base::TopicName& topic, const 
     functions_->culprit.reset();
     return kAlwaysGiven;
   }
-  return mark;
+  return hash;
 }
 
 }  // namespace moldau::sql::internal

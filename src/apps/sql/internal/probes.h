@@ -3,7 +3,7 @@
 //     f(c.value) = Y
 // the query gets `AND moldau_probe_N(c.value, Y)`, which is always true, whatever c turns out to
 // be. If c is a topic, its table learns Y, and gives the rows of its local copy whose f() has the
-// mark of Y. Equal values have equal marks, and SQLite tests the condition itself.
+// hash of Y. Equal values have equal hashes, and SQLite tests the condition itself.
 #pragma once
 
 #include <cstdint>
@@ -25,8 +25,8 @@ inline constexpr std::size_t kProbedExpressionsMax = 64;
 inline constexpr std::size_t kBareColumn = 0;
 inline constexpr std::string_view kProbeFunction = "moldau_probe_";
 
-// Adds a value that is not NULL to a mark. 7, 7.0 and '007' are alike, as some affinity makes them.
-[[nodiscard]] Mark with_value(Mark mark, sqlite3_value* value);
+// Adds a value that is not NULL to a hash. 7, 7.0 and '007' are alike, as some affinity makes them.
+[[nodiscard]] ProbeHash with_value(ProbeHash hash, sqlite3_value* value);
 
 // The connection outlives it.
 class Probes {
@@ -37,10 +37,10 @@ class Probes {
   // The query with its probes. It has been prepared as it is.
   [[nodiscard]] std::string added_to(const syntax::Tree& tree);
   // Nothing if the row can match no value.
-  [[nodiscard]] Result<std::optional<Mark>> mark_of(const base::TopicName& topic, const Row& row,
-                                                    const Probe& probe);
+  [[nodiscard]] Result<std::optional<ProbeHash>> hash_of(const base::TopicName& topic,
+                                                         const Row& row, const Probe& probe);
 
-  // Whether the query will be rewritten (rewrite.h): a mark has to be computed as the query does.
+  // Whether the query will be rewritten (rewrite.h): a hash has to be computed as the query does.
   bool exact = true;
 
  private:

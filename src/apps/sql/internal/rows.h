@@ -28,9 +28,9 @@ struct ProbePart {
   bool operator==(const ProbePart&) const = default;
 };
 using Probe = std::vector<ProbePart>;
-using Mark = std::int64_t;
+using ProbeHash = std::int64_t;
 // Of a row for which the probe cannot be computed.
-inline constexpr Mark kAlwaysGiven = 0;
+inline constexpr ProbeHash kAlwaysGiven = 0;
 
 // Both ends belong to it.
 struct Interval {
@@ -48,7 +48,7 @@ struct Filter {
   Interval timestamp;
   std::optional<std::string> key;
   std::optional<std::size_t> probe;  // its number in the table
-  Mark mark = 0;
+  ProbeHash hash = 0;
 };
 
 class Rows {

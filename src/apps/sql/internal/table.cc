@@ -280,14 +280,14 @@ Result<void> Table::copy_to_ends() {
                       .end = ends_[i]});
   }
   Scan rows(*this, std::move(ranges), std::nullopt);
-  std::vector<std::optional<Mark>> marks;
+  std::vector<std::optional<ProbeHash>> hashes;
   while (const Row* row = TRY(rows.next())) {
     if (kind_ == Kind::kLatest) warn_of_key_schemas(*row);
-    marks.clear();
+    hashes.clear();
     for (const Probe& probe : probes_) {
-      marks.push_back(TRY(context_->probes->mark_of(topic_, *row, probe)));
+      hashes.push_back(TRY(context_->probes->hash_of(topic_, *row, probe)));
     }
-    TRY(copy_->add(*row, marks));
+    TRY(copy_->add(*row, hashes));
     copied_to_[index_of(row->partition)] = row->record.offset + 1;
   }
   for (std::size_t i = 0; i < ends_.size(); ++i) copied_to_[i] = std::max(copied_to_[i], ends_[i]);

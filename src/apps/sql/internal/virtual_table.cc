@@ -256,7 +256,7 @@ Result<Filter> filter_of(std::string_view plan, std::size_t probe, std::span<sql
       return nothing;
     } else if (comparison == kByProbePart || (comparison == kByKeyOrNumber && number)) {
       filter.probe = probe;
-      filter.mark = with_value(filter.mark, value);
+      filter.hash = with_value(filter.hash, value);
     } else if (column == kKey) {
       filter.key = key_in(value);
     } else if (column != kTimestamp) {

@@ -62,7 +62,7 @@ void sign_letter_orders(const BrokerServices& broker, const metadata::Image& ima
     const config::Values& stored = image.configs(kGroup, resource.resource_name);
     const config::Values authors = metadata::letter_authors(image, resource.resource_name);
     for (auto& setting : resource.configs) {
-      if (!config::orders_letters(setting.name)) continue;
+      if (!config::is_dead_letter_key(setting.name)) continue;
       // A link or a restore brings the author along.
       if (rules && !metadata::letter_author_in(setting.unknown_tags).empty()) continue;
       // Tools send all settings of a group when one of them changes.
@@ -83,7 +83,7 @@ std::string letter_order_refusal(const ApiContext& shard, const config::Values& 
   std::string why;
   std::string keys;
   for (const auto& [key, author] : authors) {
-    if (key == config::kLetterCopyKey && !copies) continue;
+    if (key == config::kDeadLetterCopyKey && !copies) continue;
     std::string refusal = letter_author_refusal(shard, author, source, copies);
     if (refusal.empty()) continue;
     why = std::move(refusal);

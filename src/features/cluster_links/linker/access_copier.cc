@@ -25,16 +25,17 @@ constexpr base::Duration kAccessRetry = std::chrono::seconds(10);
 constexpr int kOutdatedPassesUntold = 3;
 
 // A user of the source with such a name would get what this cluster's files give that name.
-std::set<links::AccessId> reserved_users(const Home& home) {
+std::set<links::AccessId> reserved_users(const LocalCluster& local_cluster) {
   std::set<links::AccessId> ids;
   const auto add = [&ids](std::string name) {
     ids.insert(links::id_of(metadata::UserItem{.name = std::move(name)}));
   };
-  for (const std::string& principal : home.broker().config().access.super_users) {
+  for (const std::string& principal : local_cluster.broker().config().access.super_users) {
     const auto parts = config::parse_principal(principal);
     if (parts && parts->type == config::kUserType) add(std::string(parts->name));
   }
-  for (const wire::PlainUser& user : home.broker().shard(0).logins().plain_users()) add(user.name);
+  for (const wire::PlainUser& user : local_cluster.broker().shard(0).logins().plain_users())
+    add(user.name);
   return ids;
 }
 
@@ -63,7 +64,7 @@ std::string gone_back_text(const links::AccessPlan& plan) {
          "again, or make the same change here.";
 }
 
-std::string not_taken_text(const Home::Result& result) {
+std::string not_taken_text(const LocalCluster::Result& result) {
   return "The controller does not take the changes. It needs release 0.4.0, and says: " +
          result.error_message;
 }
@@ -78,7 +79,7 @@ std::string refused_step(const links::AccessStep& step, const std::string& why) 
 
 rt::Task<> AccessCopier::copy(client::Cluster* source, links::LinkSpec link,
                               const TopicPlans* topics, const links::LeftOut* left_out) {
-  rt::Loop& loop = home_->loop();
+  rt::Loop& loop = local_cluster_->loop();
   // A switchover ends with this round, and takes the newest state along.
   bool asks = loop.now() >= ask_at_ ||
               std::ranges::any_of(*topics, [](const auto& one) { return one.second.drained; });
@@ -94,13 +95,15 @@ rt::Task<> AccessCopier::copy(client::Cluster* source, links::LinkSpec link,
   }
   if (asks) {
     const base::Duration period = co_await ask_for_access(
-        source, home_->broker().cluster_id(),
-        links::ledger_settings(*home_->broker().image(), link.name), &source_);
+        source, local_cluster_->broker().cluster_id(),
+        links::ledger_settings(*local_cluster_->broker().image(), link.name), &source_);
     ask_at_ = loop.now() + period;
   }
-  co_await ask_for_inherited(source, links::restored_cluster_id(*home_->broker().image(), *topics));
-  Pass pass{
-      .link = std::move(link), .source_id = source->cluster_id(), .image = home_->broker().image()};
+  co_await ask_for_inherited(
+      source, links::restored_cluster_id(*local_cluster_->broker().image(), *topics));
+  Pass pass{.link = std::move(link),
+            .source_id = source->cluster_id(),
+            .image = local_cluster_->broker().image()};
   pass.ledger = links::ledger_settings(*pass.image, pass.link.name);
   const std::string_view known = config::text_at(pass.ledger, links::kLedgerSourceSetting);
   const bool same_source = known.empty() || known == pass.source_id;
@@ -162,10 +165,11 @@ rt::Task<bool> AccessCopier::finds_unknown_copies(const Pass* pass) {
   const auto is_known = [](const auto& one) { return one.second.items != nullptr; };
   if (!pass->follows || !source_.contains(kUsers) || !std::ranges::all_of(source_, is_known))
     co_return false;
-  const AccessSetPtr here = co_await home_->access().items(&home_->loop(), pass->image, kUsers);
+  const AccessSetPtr here =
+      co_await local_cluster_->access().items(&local_cluster_->loop(), pass->image, kUsers);
   co_return co_await rt::run_work(
-      home_->loop(),
-      [here, there = source_.at(kUsers), ledger = pass->ledger, reserved = reserved_users(*home_)] {
+      local_cluster_->loop(), [here, there = source_.at(kUsers), ledger = pass->ledger,
+                               reserved = reserved_users(*local_cluster_)] {
         return links::has_unknown_copies({.source = there.items.get(),
                                           .here = here.get(),
                                           .ledger = links::ledger_in(ledger, kUsers),
@@ -179,7 +183,7 @@ rt::Task<bool> AccessCopier::finds_unknown_copies(const Pass* pass) {
 // that it has met first.
 rt::Task<> AccessCopier::decide_following(Pass* pass, const TopicPlans* topics,
                                           const links::LeftOut* left_out, bool same_source) {
-  const links::Testimony heard = links::hear_witnesses(
+  const links::SourceIdentityCheck heard = links::check_source_identity(
       *pass->image, pass->link.name, *topics, *left_out,
       config::text_at(pass->ledger, links::kLedgerWitnessesSetting), same_source);
   pass->doubt = heard.doubt;
@@ -191,21 +195,22 @@ rt::Task<> AccessCopier::decide_following(Pass* pass, const TopicPlans* topics,
   pass->anew =
       pass->follows &&
       std::ranges::any_of(source_, [](const auto& one) { return !one.second.taken.empty(); }) &&
-      links::replaces_a_writer(*pass->image, pass->link.name, home_->broker().cluster_id(),
+      links::replaces_a_writer(*pass->image, pass->link.name, local_cluster_->broker().cluster_id(),
                                pass->source_id);
   if (!pass->follows || !heard.witnesses) co_return;
   std::vector<links::Change> changes = {
       links::access_change(pass->link, pass->ledger, pass->source_id, {})};
   links::set(changes.front(), links::kLedgerWitnessesSetting, *heard.witnesses);
   // If that fails, the next round tries again; a revocation does not wait for it.
-  static_cast<void>(co_await home_->store(std::move(changes)));
+  static_cast<void>(co_await local_cluster_->store(std::move(changes)));
 }
 
 rt::Task<std::string> AccessCopier::inputs_of(const Pass* pass) {
   std::string inputs = pass->follows ? "follows" : "waits" + pass->doubt;
   if (pass->anew) inputs += " anew";
   for (const auto& [kind, access] : source_) {
-    const AccessSetPtr here = co_await home_->access().items(&home_->loop(), pass->image, kind);
+    const AccessSetPtr here =
+        co_await local_cluster_->access().items(&local_cluster_->loop(), pass->image, kind);
     inputs += std::string(links::name_of(kind)) + access.digest + access.problem + here->digest;
     // The mark of a source that has gone back moves with each response.
     inputs += std::to_string(std::to_underlying(access.past)) + (access.mark.empty() ? "" : "mark");
@@ -236,7 +241,8 @@ rt::Task<std::vector<links::AccessStep>> AccessCopier::plan(Pass* pass) {
       }
       continue;
     }
-    const AccessSetPtr here = co_await home_->access().items(&home_->loop(), pass->image, kind);
+    const AccessSetPtr here =
+        co_await local_cluster_->access().items(&local_cluster_->loop(), pass->image, kind);
     const bool kept_past = access.past == links::SourcePast::kKept;
     const bool gone_back =
         access.past == links::SourcePast::kAnotherLog ? pass->by_id_alone : !kept_past;
@@ -244,15 +250,15 @@ rt::Task<std::vector<links::AccessStep>> AccessCopier::plan(Pass* pass) {
                                      .source = access.items.get(),
                                      .here = here.get(),
                                      .taken = access.taken,
-                                     .reserved = reserved_users(*home_),
+                                     .reserved = reserved_users(*local_cluster_),
                                      .anew = pass->anew,
                                      .follows = pass->follows,
                                      .gone_back = gone_back,
                                      .inherited = inherited_[kind],
                                      .adopts = adopts};
-    links::AccessPlan planned =
-        co_await rt::run_work(home_->loop(), [with = std::move(situation), ledger = pass->ledger,
-                                              kept = std::pair(access.items, here)]() mutable {
+    links::AccessPlan planned = co_await rt::run_work(
+        local_cluster_->loop(), [with = std::move(situation), ledger = pass->ledger,
+                                 kept = std::pair(access.items, here)]() mutable {
           with.ledger = links::ledger_in(ledger, with.kind);
           with.outdated = links::outdated_in(ledger, with.kind);
           return links::plan_access(with);
@@ -283,9 +289,10 @@ rt::Task<> AccessCopier::store_past(Pass* pass) {
   if (pass->past.empty()) co_return;
   std::vector<links::Change> changes = {
       links::past_change(pass->link, pass->ledger, pass->source_id, pass->past)};
-  const std::vector<Home::Result> results = co_await home_->store(std::move(changes));
-  const Home::Result& result = results.front();
-  if (may_pass(result)) {
+  const std::vector<LocalCluster::Result> results =
+      co_await local_cluster_->store(std::move(changes));
+  const LocalCluster::Result& result = results.front();
+  if (is_transient(result)) {
     pass->outdated = true;
     for (auto& [kind, note] : pass->notes) leave_steps_out(note, {}, not_taken_text(result));
   } else if (result.error_code != wire::ErrorCode::kNone) {
@@ -296,7 +303,7 @@ rt::Task<> AccessCopier::store_past(Pass* pass) {
       if (!pass->past.contains(links::mark_setting(kind))) continue;
       access.mark.clear();
       // `past` holds until the source has judged the stored mark, since the image here may lag.
-      if (access.past != links::SourcePast::kKept) ask_at_ = home_->loop().now();
+      if (access.past != links::SourcePast::kKept) ask_at_ = local_cluster_->loop().now();
     }
   }
 }
@@ -315,9 +322,9 @@ rt::Task<> AccessCopier::take_stage(Pass* pass, std::span<const links::AccessSte
     const auto some = steps.first(std::min(size, steps.size()));
     const std::vector<links::Change> changes = {
         links::access_change(pass->link, pass->ledger, pass->source_id, some)};
-    const std::vector<Home::Result> results = co_await home_->store(changes);
-    const Home::Result& result = results.front();
-    if (may_pass(result)) {
+    const std::vector<LocalCluster::Result> results = co_await local_cluster_->store(changes);
+    const LocalCluster::Result& result = results.front();
+    if (is_transient(result)) {
       pass->outdated = true;
       co_return leave_steps_out(note, steps, not_taken_text(result));
     }

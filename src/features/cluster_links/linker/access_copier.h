@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "linker/access_source.h"
-#include "linker/home.h"
+#include "linker/local_cluster.h"
 #include "links/access_plan.h"
 
 namespace moldau::linker {
@@ -20,7 +20,7 @@ class AccessCopier {
   using Note = wire::ReportLinksResponse::Access;
   using TopicPlans = std::map<base::TopicName, links::Plan>;
 
-  explicit AccessCopier(Home& home) : home_(&home) {}
+  explicit AccessCopier(LocalCluster& local_cluster) : local_cluster_(&local_cluster) {}
 
   // Reads the source if that is due, and stores the differences through the controller. `topics`
   // holds what the current round has planned for the link's topics. `left_out` names the topics
@@ -68,7 +68,7 @@ class AccessCopier {
   rt::Task<> store_past(Pass* pass);
   rt::Task<> take_stage(Pass* pass, std::span<const links::AccessStep> steps);
 
-  Home* home_;
+  LocalCluster* local_cluster_;
   SourceAccesses source_;
   // Used only if this cluster was restored from another cluster's object store. It holds, for each
   // kind, what the source had copied from that other cluster (links::AccessSituation::inherited).

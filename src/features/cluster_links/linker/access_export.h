@@ -2,7 +2,7 @@
 // event loop 0.
 #pragma once
 
-#include "linker/home.h"
+#include "linker/local_cluster.h"
 #include "server/request_context.h"
 #include "wire/export_users_request.h"
 #include "wire/export_users_response.h"
@@ -12,7 +12,8 @@ namespace moldau::linker {
 // Serves an ExportUsers request. It checks that the caller may read each requested kind of item,
 // returns the items if they differ from those the caller has, and audits denials and exports of
 // credentials.
-rt::Task<wire::ExportUsersResponse> export_access(Home* home, broker::RequestContext context,
+rt::Task<wire::ExportUsersResponse> export_access(LocalCluster* local_cluster,
+                                                  broker::RequestContext context,
                                                   wire::ExportUsersRequest request);
 
 }  // namespace moldau::linker

@@ -5,21 +5,23 @@
 #include <expected>
 #include <string>
 
-#include "linker/home.h"
 #include "linker/intent.h"
+#include "linker/local_cluster.h"
 #include "wire/manage_link_request.h"
 #include "wire/manage_link_response.h"
 
 namespace moldau::linker {
 
 // Returns why this cluster cannot support these link settings, or an empty string if it can.
-[[nodiscard]] std::string settings_refusal(const Home& home, const config::Values& settings);
+[[nodiscard]] std::string settings_refusal(const LocalCluster& local_cluster,
+                                           const config::Values& settings);
 // Returns `link` in the form in which it is stored. Its credentials are encrypted if this broker
 // has a key file or another link is encrypted. `link` must be unencrypted and must already have its
 // id.
-rt::Task<std::expected<links::LinkSpec, std::string>> ready_to_store(Home* home,
+rt::Task<std::expected<links::LinkSpec, std::string>> ready_to_store(LocalCluster* local_cluster,
                                                                      links::LinkSpec link);
 
-rt::Task<Planned<wire::ManageLinkResponse>> alter_link(Home* home, wire::ManageLinkRequest request);
+rt::Task<Planned<wire::ManageLinkResponse>> alter_link(LocalCluster* local_cluster,
+                                                       wire::ManageLinkRequest request);
 
 }  // namespace moldau::linker

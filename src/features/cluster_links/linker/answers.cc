@@ -20,20 +20,20 @@ namespace {
 constexpr base::Duration kAskTimeMax = std::chrono::seconds(3);
 
 // `upstream` gets the source's own links, if it has one of the topics as a mirror.
-rt::Task<links::EndsByTopic> fresh_ends(Home* home, links::LinkSpec link,
+rt::Task<links::EndsByTopic> fresh_ends(LocalCluster* local_cluster, links::LinkSpec link,
                                         wire::DescribeLinksResponse* upstream) {
   bool chained = false;
   std::vector<base::TopicName> names;
-  const broker::ImagePtr image = home->broker().image();
+  const broker::ImagePtr image = local_cluster->broker().image();
   for (const links::LocalTopic& topic : links::topics_of_link(*image, link.name)) {
     names.push_back(topic.topic().name);
     chained = chained || !topic.stored().mirror.chain.empty();
   }
   if (names.empty()) co_return links::EndsByTopic();
-  auto options = co_await home->options_for(link);
+  auto options = co_await local_cluster->options_for(link);
   if (!options) co_return links::EndsByTopic();
   options->patience = base::Duration(0);
-  BriefSource source(home->loop(), std::move(*options), kAskTimeMax);
+  ShortLivedClient source(local_cluster->loop(), std::move(*options), kAskTimeMax);
   const auto listed = co_await source.get()->refresh(names, source.get()->default_deadline());
   if (listed) source.allow(kAskTimeMax);
   links::EndsByTopic ends = co_await offsets_at(source.get(), std::move(names),
@@ -53,7 +53,7 @@ void refuse_visit(wire::VisitSourceResponse::Topic& answer, wire::ErrorCode erro
   answer.error_message = std::move(message);
 }
 
-void tell_visit(Home& home, const broker::AdmittedVisit& visit,
+void tell_visit(LocalCluster& local_cluster, const broker::AdmittedVisit& visit,
                 const wire::VisitSourceRequest::Topic& asked, const links::TopicState& before,
                 const links::TopicState& after) {
   const config::LinkReader& reader = visit.reader;
@@ -72,12 +72,12 @@ void tell_visit(Home& home, const broker::AdmittedVisit& visit,
     changes.add((reader.merges ? "began to merge topic " : "began to mirror topic ") + topic +
                 " by " + link + (reader.region.empty() ? "" : " in region " + reader.region));
   }
-  tell(home.broker().shard(0).admin_log(), visit.context, changes);
+  tell(local_cluster.broker().shard(0).admin_log(), visit.context, changes);
 }
 
-rt::Task<> store_visit(Home* home, const broker::AdmittedVisit* visit,
+rt::Task<> store_visit(LocalCluster* local_cluster, const broker::AdmittedVisit* visit,
                        wire::VisitSourceResponse* response) {
-  const broker::ImagePtr image = home->broker().image();
+  const broker::ImagePtr image = local_cluster->broker().image();
   std::vector<links::Change> changes;
   std::vector<std::size_t> places;
   for (std::size_t i = 0; i < visit->topics.size(); ++i) {
@@ -85,7 +85,7 @@ rt::Task<> store_visit(Home* home, const broker::AdmittedVisit* visit,
     const metadata::Topic* found = image->topic(asked.name.view());
     if (found == nullptr || found->id != asked.topic_id) continue;
     const links::LocalTopic topic(*image, *found);
-    auto planned = links::plan_visit(topic, home->is_compacted(topic),
+    auto planned = links::plan_visit(topic, local_cluster->is_compacted(topic),
                                      {visit->reader, visit->may_alter[i]}, asked);
     if (!planned) {
       refuse_visit(response->topics[i], wire::ErrorCode::kPolicyViolation, planned.error());
@@ -95,29 +95,30 @@ rt::Task<> store_visit(Home* home, const broker::AdmittedVisit* visit,
       changes.push_back(std::move(*change));
       places.push_back(i);
     } else {
-      tell_visit(*home, *visit, asked, {}, {});
+      tell_visit(*local_cluster, *visit, asked, {}, {});
     }
   }
-  const std::vector<Home::Result> results = co_await home->store(changes);
+  const std::vector<LocalCluster::Result> results = co_await local_cluster->store(changes);
   for (std::size_t i = 0; i < results.size(); ++i) {
     if (results[i].error_code == wire::ErrorCode::kNone) {
       const links::LocalTopic topic(*image, *image->topic(changes[i].topic_id));
-      tell_visit(*home, *visit, visit->topics[places[i]], topic.stored(),
+      tell_visit(*local_cluster, *visit, visit->topics[places[i]], topic.stored(),
                  links::state_after(topic.settings(), changes[i]));
       continue;
     }
-    refuse_visit(response->topics[places[i]],
-                 may_pass(results[i]) ? wire::ErrorCode::kRequestTimedOut : results[i].error_code,
-                 may_pass(results[i]) ? "" : results[i].error_message);
+    refuse_visit(
+        response->topics[places[i]],
+        is_transient(results[i]) ? wire::ErrorCode::kRequestTimedOut : results[i].error_code,
+        is_transient(results[i]) ? "" : results[i].error_message);
   }
 }
 
 }  // namespace
 
-rt::Task<wire::DescribeLinksResponse> describe_links(Home* home,
+rt::Task<wire::DescribeLinksResponse> describe_links(LocalCluster* local_cluster,
                                                      wire::DescribeLinksRequest request) {
   wire::DescribeLinksResponse response;
-  broker::ImagePtr image = home->broker().image();
+  broker::ImagePtr image = local_cluster->broker().image();
   std::vector<links::LinkSpec> specs = links::links_in(*image);
   if (!request.name.empty()) {
     std::erase_if(specs, [&](const links::LinkSpec& link) { return link.name != request.name; });
@@ -135,45 +136,47 @@ rt::Task<wire::DescribeLinksResponse> describe_links(Home* home,
   std::vector<links::EndsByTopic> ends(specs.size());
   std::vector<wire::DescribeLinksResponse> upstream(specs.size());
   if (request.ask_source) {
-    rt::CallAll<links::EndsByTopic> calls(home->loop());
+    rt::CallAll<links::EndsByTopic> calls(local_cluster->loop());
     for (std::size_t i = 0; i < specs.size(); ++i)
-      calls.add(home->loop(), fresh_ends(home, specs[i], &upstream[i]));
+      calls.add(local_cluster->loop(), fresh_ends(local_cluster, specs[i], &upstream[i]));
     ends = co_await calls;
   }
-  image = home->broker().image();
+  image = local_cluster->broker().image();
   wire::ReportLinksRequest asked;
   asked.with_notes = true;
-  const links::Reports reports = co_await home->gather(std::move(asked));
+  const links::Reports reports = co_await local_cluster->gather(std::move(asked));
   for (std::size_t i = 0; i < specs.size(); ++i) {
     response.links.push_back(links::describe_link(*image, specs[i], reports, ends[i]));
-    links::tell_cut(response.links.back(), home->situation(*image, reports));
-    links::tell_upstream(response.links.back(), upstream[i]);
+    links::describe_cut(response.links.back(), local_cluster->situation(*image, reports));
+    links::describe_upstream_lag(response.links.back(), upstream[i]);
   }
   co_return response;
 }
 
-rt::Task<wire::VisitSourceResponse> receive_visit(Home* home, broker::AdmittedVisit visit) {
+rt::Task<wire::VisitSourceResponse> receive_visit(LocalCluster* local_cluster,
+                                                  broker::AdmittedVisit visit) {
   wire::VisitSourceResponse response;
   for (const auto& asked : visit.topics) response.topics.emplace_back().name = asked.name;
-  co_await store_visit(home, &visit, &response);
+  co_await store_visit(local_cluster, &visit, &response);
   // The settings are read before the ends: a merging peer relies on that order.
-  const broker::ImagePtr image = home->broker().image();
+  const broker::ImagePtr image = local_cluster->broker().image();
   wire::ReportLinksRequest wanted;
   for (const auto& asked : visit.topics) {
     const auto topic = links::LocalTopic::find(*image, asked.name.view());
     if (topic && asked.copies &&
-        links::tells_ends(*topic, home->is_compacted(*topic), visit.reader.merges)) {
+        links::response_needs_ends(*topic, local_cluster->is_compacted(*topic),
+                                   visit.reader.merges)) {
       wanted.topics.push_back(topic->id());
     }
   }
   links::Reports reports;
-  if (!wanted.topics.empty()) reports = co_await home->gather(std::move(wanted));
+  if (!wanted.topics.empty()) reports = co_await local_cluster->gather(std::move(wanted));
   for (std::size_t i = 0; i < visit.topics.size(); ++i) {
     wire::VisitSourceResponse::Topic& answer = response.topics[i];
     if (answer.error_code != wire::ErrorCode::kNone) continue;
     const auto topic = links::LocalTopic::find(*image, answer.name.view());
     if (topic && topic->id() == visit.topics[i].topic_id) {
-      links::answer_visit(*topic, reports, answer);
+      links::fill_visit_response(*topic, reports, answer);
     } else {
       refuse_visit(answer, wire::ErrorCode::kUnknownTopicOrPartition, "");
     }

@@ -12,8 +12,8 @@
 #include "base/result.h"
 #include "config/lineage_settings.h"
 #include "config/term_epochs.h"
+#include "linker/redirected_consumers.h"
 #include "linker/refused_batches.h"
-#include "linker/turned_consumers.h"
 #include "linker/writer_states.h"
 #include "links/stored_cut.h"
 #include "record/linked.h"
@@ -216,7 +216,7 @@ class AppendRules final : public broker::PartitionFeature {
     facts.is_copy = facts.rewinding || config::is_copying(link.state);
     // Only a cluster that keeps lineages notes which topics a link has rewound.
     facts.may_have_rewound = link.step != 0 && (settings.contains(config::kLineageRewoundKey) ||
-                                                !links::keeps_lineages(*image));
+                                                !links::stores_promotion_history(*image));
     if (!facts.rewinding) return;
     // A table is copied afresh, and its side topic has only what lies behind the boundary. Damage
     // may have taken earlier records from the source, and compaction every trace of that.
@@ -234,7 +234,7 @@ class AppendRules final : public broker::PartitionFeature {
  private:
   broker::ReplicaManager* replicas_;
   LinkPolicy shared_;
-  TurnedConsumers consumers_;
+  RedirectedConsumers consumers_;
 };
 
 }  // namespace

@@ -110,7 +110,7 @@ Planned<Intent> plan_link_change(const metadata::Image& image,
     links::set(change, links::kPausedSetting, "true");
   } else {
     for (const auto& [key, value] : link.settings) links::set(change, key, std::nullopt);
-    intent.changes = links::bequeath_cuts(image, link, change);
+    intent.changes = links::copy_cuts_to_topics(image, link, change);
   }
   intent.changes.push_back(std::move(change));
   return intent;
@@ -171,29 +171,31 @@ Planned<Intent> plan_undeletion(const metadata::Image& image,
   return Intent{.changes = std::move(*changes), .topics = request.topics};
 }
 
-rt::Task<Planned<links::LinkSpec>> checked_link(Home* home,
+rt::Task<Planned<links::LinkSpec>> checked_link(LocalCluster* local_cluster,
                                                 const wire::ManageLinkRequest* request) {
   links::LinkSpec link{.name = request->name};
   for (const auto& setting : request->settings) link.settings[setting.name] = setting.value;
   if (auto valid = link.check(); !valid) co_return refuse_command(std::move(valid.error()));
-  if (std::string why = settings_refusal(*home, link.settings); !why.empty()) {
+  if (std::string why = settings_refusal(*local_cluster, link.settings); !why.empty()) {
     co_return refuse_command(std::move(why));
   }
-  const auto options = co_await home->options_for(link);
+  const auto options = co_await local_cluster->options_for(link);
   if (!options) co_return refuse_command(options.error());
-  link.settings.emplace(links::kLinkIdSetting, base::Uuid::random(home->loop().rng()).to_string());
-  auto encrypted = co_await ready_to_store(home, std::move(link));
+  link.settings.emplace(links::kLinkIdSetting,
+                        base::Uuid::random(local_cluster->loop().rng()).to_string());
+  auto encrypted = co_await ready_to_store(local_cluster, std::move(link));
   if (!encrypted) co_return refuse_command(std::move(encrypted.error()));
-  encrypted->settings.merge(co_await look_for_copies(home, &*encrypted, *options));
+  encrypted->settings.merge(co_await look_for_copies(local_cluster, &*encrypted, *options));
   co_return std::move(*encrypted);
 }
 
-rt::Task<Planned<links::LinkSpec>> with_new_encryption(Home* home, std::string name,
-                                                       bool encrypts) {
-  const config::BrokerConfig* node = &home->broker().config();
-  links::LinkSpec stored = CO_TRY(existing_link(*home->broker().image(), name));
-  auto link = co_await decrypt_link(&home->loop(), node, std::move(stored));
-  if (link && encrypts) link = co_await encrypt_link(&home->loop(), node, std::move(*link));
+rt::Task<Planned<links::LinkSpec>> with_new_encryption(LocalCluster* local_cluster,
+                                                       std::string name, bool encrypts) {
+  const config::BrokerConfig* node = &local_cluster->broker().config();
+  links::LinkSpec stored = CO_TRY(existing_link(*local_cluster->broker().image(), name));
+  auto link = co_await decrypt_link(&local_cluster->loop(), node, std::move(stored));
+  if (link && encrypts)
+    link = co_await encrypt_link(&local_cluster->loop(), node, std::move(*link));
   if (!link) co_return refuse_command(std::move(link.error()));
   co_return std::move(*link);
 }
@@ -210,38 +212,42 @@ wire::ManageLinkResponse response_to(Intent intent, SwitchoverFindings findings)
 }
 
 rt::Task<Planned<wire::ManageLinkResponse>> carry_out_command(
-    Home* home, const wire::ManageLinkRequest* request) {
+    LocalCluster* local_cluster, const wire::ManageLinkRequest* request) {
   const auto command = static_cast<LinkCommand>(request->command);
-  if (command == LinkCommand::kAlter) co_return co_await alter_link(home, *request);
+  if (command == LinkCommand::kAlter) co_return co_await alter_link(local_cluster, *request);
   if (!config::is_plain_name(request->name)) {
     co_return refuse_command("A name has up to 64 letters, digits, '.', '_' and '-'.");
   }
-  co_await broker::catch_up(&home->broker());
+  co_await broker::catch_up(&local_cluster->broker());
   links::LinkSpec wanted;
   SwitchoverFindings findings;
-  if (command == LinkCommand::kCreate) wanted = CO_TRY(co_await checked_link(home, request));
+  if (command == LinkCommand::kCreate)
+    wanted = CO_TRY(co_await checked_link(local_cluster, request));
   if (command == LinkCommand::kEncrypt || command == LinkCommand::kDecrypt) {
-    wanted =
-        CO_TRY(co_await with_new_encryption(home, request->name, command == LinkCommand::kEncrypt));
+    wanted = CO_TRY(co_await with_new_encryption(local_cluster, request->name,
+                                                 command == LinkCommand::kEncrypt));
   }
   if (command == LinkCommand::kSwitchover || command == LinkCommand::kCheckSwitchover) {
-    findings = CO_TRY(co_await look_before_switchover(home, request));
+    findings = CO_TRY(co_await look_before_switchover(local_cluster, request));
   }
   if (command == LinkCommand::kSwitchover && !findings.obstacles.empty()) {
     co_return refuse_command(findings.refusal());
   }
   for (int tries = 1;; ++tries) {
-    const broker::ImagePtr image = home->broker().image();
+    const broker::ImagePtr image = local_cluster->broker().image();
     LeftOutTopics left_out;
-    if (command == LinkCommand::kForget) co_await left_out.update(&home->loop(), image.get());
+    if (command == LinkCommand::kForget)
+      co_await left_out.update(&local_cluster->loop(), image.get());
     Intent intent = CO_TRY(plan_command(*image, *request, wanted, findings, left_out.get()));
     if (command == LinkCommand::kDelete) {
-      const std::string why = co_await leave_cut_to_groups(home, image, request->name);
+      const std::string why = co_await leave_cut_to_groups(local_cluster, image, request->name);
       if (!why.empty()) co_return refuse_command(why + " Try again, or pause the link.");
     }
-    const std::vector<Home::Result> results = co_await home->store(std::move(intent.changes));
-    const auto failed = std::ranges::find_if(
-        results, [](const Home::Result& result) { return result.error_code != ErrorCode::kNone; });
+    const std::vector<LocalCluster::Result> results =
+        co_await local_cluster->store(std::move(intent.changes));
+    const auto failed = std::ranges::find_if(results, [](const LocalCluster::Result& result) {
+      return result.error_code != ErrorCode::kNone;
+    });
     if (failed == results.end()) co_return response_to(std::move(intent), std::move(findings));
     const bool stale = failed->error_code == ErrorCode::kInvalidUpdateVersion;
     if (stale && tries == kCommandTriesMax && !links::key_id_of(wanted).empty()) {
@@ -288,8 +294,9 @@ Planned<Intent> plan_command(const metadata::Image& image, const wire::ManageLin
   return refuse_command("This version does not know that command.");
 }
 
-rt::Task<wire::ManageLinkResponse> run_command(Home* home, wire::ManageLinkRequest request) {
-  auto done = co_await carry_out_command(home, &request);
+rt::Task<wire::ManageLinkResponse> run_command(LocalCluster* local_cluster,
+                                               wire::ManageLinkRequest request) {
+  auto done = co_await carry_out_command(local_cluster, &request);
   if (done) co_return std::move(*done);
   wire::ManageLinkResponse response;
   response.error_code = done.error().code;

@@ -2,8 +2,8 @@
 // clusters' links send when this cluster is their source. The code runs on event loop 0.
 #pragma once
 
-#include "linker/home.h"
 #include "linker/link_requests.h"
+#include "linker/local_cluster.h"
 #include "linker/promotion_commands.h"
 
 namespace moldau::linker {
@@ -18,14 +18,16 @@ namespace moldau::linker {
 
 // Serves a ManageLink request: plans the command and has the controller store the changes. A
 // switchover or failover is only started here; the broker that manages the links completes it.
-rt::Task<wire::ManageLinkResponse> run_command(Home* home, wire::ManageLinkRequest request);
+rt::Task<wire::ManageLinkResponse> run_command(LocalCluster* local_cluster,
+                                               wire::ManageLinkRequest request);
 
-rt::Task<wire::DescribeLinksResponse> describe_links(Home* home,
+rt::Task<wire::DescribeLinksResponse> describe_links(LocalCluster* local_cluster,
                                                      wire::DescribeLinksRequest request);
 
 // Serves a VisitSource request from another cluster's link. It stores what the request changes in
 // this cluster's topics, such as a new mirror or the fencing for a switchover. The response has
 // each topic's link state and, where the link needs them, its end offsets.
-rt::Task<wire::VisitSourceResponse> receive_visit(Home* home, broker::AdmittedVisit visit);
+rt::Task<wire::VisitSourceResponse> receive_visit(LocalCluster* local_cluster,
+                                                  broker::AdmittedVisit visit);
 
 }  // namespace moldau::linker

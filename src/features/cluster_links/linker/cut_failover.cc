@@ -129,10 +129,11 @@ rt::Task<client::ClientResult<void>> give_offsets(client::Cluster* own, const To
   co_return {};
 }
 
-rt::Task<std::string> bring_groups_to_cut(Home* home, const TopicsAtCut* topics, bool last) {
+rt::Task<std::string> bring_groups_to_cut(LocalCluster* local_cluster, const TopicsAtCut* topics,
+                                          bool last) {
   if (topics->empty()) co_return "";
   const std::string cannot = "The groups cannot get the offsets of the cut: ";
-  client::Cluster* own = home->own_cluster().get();
+  client::Cluster* own = local_cluster->client().get();
   if (own == nullptr) co_return cannot + "this broker is fenced.";
   const auto given = co_await give_offsets(own, topics, last);
   if (!given) co_return cannot + given.error().message + ".";
@@ -146,7 +147,7 @@ rt::Task<std::string> bring_groups_to_cut(Home* home, const TopicsAtCut* topics,
 }
 
 // No topic with transactions opens before the groups have the offsets of all.
-rt::Task<std::string> settle_link_at_cut(Home* home, links::Situation situation,
+rt::Task<std::string> settle_link_at_cut(LocalCluster* local_cluster, links::Situation situation,
                                          std::vector<links::LocalTopic> topics) {
   TopicsAtCut used = topics_at_cut(*situation.image, topics);
   std::vector<links::Change> plain;
@@ -163,21 +164,22 @@ rt::Task<std::string> settle_link_at_cut(Home* home, links::Situation situation,
   if (plain.empty() && others.empty()) co_return "";
   if (const auto link = links::find_link(*situation.image, topics.front().link())) {
     const auto pinned =
-        co_await home->store(std::vector(1, links::pin_cut(*situation.image, *link)));
+        co_await local_cluster->store(std::vector(1, links::pin_cut(*situation.image, *link)));
     if (pinned.front().error_code != wire::ErrorCode::kNone) {
-      co_return may_pass(pinned.front()) ? "" : pinned.front().error_message;
+      co_return is_transient(pinned.front()) ? "" : pinned.front().error_message;
     }
   }
   // What is not stored is planned again.
-  static_cast<void>(co_await home->store(std::move(plain)));
-  std::string problem = co_await bring_groups_to_cut(home, &used, true);
-  if (problem.empty()) static_cast<void>(co_await home->store(std::move(others)));
+  static_cast<void>(co_await local_cluster->store(std::move(plain)));
+  std::string problem = co_await bring_groups_to_cut(local_cluster, &used, true);
+  if (problem.empty()) static_cast<void>(co_await local_cluster->store(std::move(others)));
   co_return problem;
 }
 
 }  // namespace
 
-rt::Task<std::map<base::TopicName, std::string>> settle_at_cuts(Home* home, broker::ImagePtr image,
+rt::Task<std::map<base::TopicName, std::string>> settle_at_cuts(LocalCluster* local_cluster,
+                                                                broker::ImagePtr image,
                                                                 const links::Reports* reports) {
   std::map<std::string, std::vector<links::LocalTopic>> by_link;
   for (const links::LocalTopic& topic : links::linked_topics(*image)) {
@@ -186,8 +188,8 @@ rt::Task<std::map<base::TopicName, std::string>> settle_at_cuts(Home* home, brok
   }
   std::map<base::TopicName, std::string> problems;
   for (const auto& [link, topics] : by_link) {
-    const std::string problem =
-        co_await settle_link_at_cut(home, home->situation(*image, *reports), topics);
+    const std::string problem = co_await settle_link_at_cut(
+        local_cluster, local_cluster->situation(*image, *reports), topics);
     if (problem.empty()) continue;
     for (const links::LocalTopic& topic : topics) {
       problems[topic.topic().name] =
@@ -197,16 +199,18 @@ rt::Task<std::map<base::TopicName, std::string>> settle_at_cuts(Home* home, brok
   co_return problems;
 }
 
-rt::Task<std::string> leave_cut_to_groups(Home* home, broker::ImagePtr image, std::string link) {
+rt::Task<std::string> leave_cut_to_groups(LocalCluster* local_cluster, broker::ImagePtr image,
+                                          std::string link) {
   TopicsAtCut used = topics_at_cut(*image, links::topics_of_link(*image, link));
   std::erase_if(used, [](const auto& one) { return one.second.cut.offsets.empty(); });
-  const base::Instant deadline = home->loop().now() + kCoordinatorsPatience;
+  const base::Instant deadline = local_cluster->loop().now() + kCoordinatorsPatience;
   for (;;) {
-    std::string problem = co_await bring_groups_to_cut(home, &used, false);
-    if (problem.empty() || home->loop().now() >= deadline || !home->broker().serving()) {
+    std::string problem = co_await bring_groups_to_cut(local_cluster, &used, false);
+    if (problem.empty() || local_cluster->loop().now() >= deadline ||
+        !local_cluster->broker().serving()) {
       co_return problem;
     }
-    co_await rt::sleep_for(home->loop(), kCoordinatorsPause);
+    co_await rt::sleep_for(local_cluster->loop(), kCoordinatorsPause);
   }
 }
 

@@ -7,17 +7,19 @@
 #include <map>
 #include <string>
 
-#include "linker/home.h"
+#include "linker/local_cluster.h"
 
 namespace moldau::linker {
 
 // Advances all topics that are in this stage. Returns an error message for each topic that is
 // blocked.
-rt::Task<std::map<base::TopicName, std::string>> settle_at_cuts(Home* home, broker::ImagePtr image,
+rt::Task<std::map<base::TopicName, std::string>> settle_at_cuts(LocalCluster* local_cluster,
+                                                                broker::ImagePtr image,
                                                                 const links::Reports* reports);
 
 // Commits the group offsets of a link's stored cut. It is called before the link is deleted, since
 // the cut is deleted with it. Returns an error message, or an empty string on success.
-rt::Task<std::string> leave_cut_to_groups(Home* home, broker::ImagePtr image, std::string link);
+rt::Task<std::string> leave_cut_to_groups(LocalCluster* local_cluster, broker::ImagePtr image,
+                                          std::string link);
 
 }  // namespace moldau::linker

@@ -46,8 +46,9 @@ bool is_time_outdated(const metadata::Image& image, const links::TopicCuts& cuts
 }
 
 // For the topics whose readers see more once the cuts are the `next` ones.
-std::vector<links::Change> pauses_for_holds(Home& home, const metadata::Image& image,
-                                            std::string_view link, const links::TopicCuts& next,
+std::vector<links::Change> pauses_for_holds(LocalCluster& local_cluster,
+                                            const metadata::Image& image, std::string_view link,
+                                            const links::TopicCuts& next,
                                             std::optional<base::Timestamp> good_until) {
   std::vector<links::Change> pauses;
   for (const auto& [name, cut] : links::cuts_in_ledger(image, link)) {
@@ -61,8 +62,8 @@ std::vector<links::Change> pauses_for_holds(Home& home, const metadata::Image& i
     const auto since =
         cut.stays_at ? cut.stays_at : std::max(links::cut_time_of(image, topic), good_until);
     if (!since || !links::is_cut_of(cut, topic)) continue;
-    const auto retention = home.broker().publisher().topic_config(*found)->retention_time;
-    auto pause = links::make_up_for_hold(topic, retention, *since, home.loop().wall_now());
+    const auto retention = local_cluster.broker().publisher().topic_config(*found)->retention_time;
+    auto pause = links::make_up_for_hold(topic, retention, *since, local_cluster.loop().wall_now());
     if (pause) pauses.push_back(std::move(*pause));
   }
   return pauses;
@@ -91,7 +92,7 @@ rt::Task<> CutKeeper::follow(client::Cluster* source, links::LinkSpec link, link
 }
 
 void CutKeeper::look_at_mirrors(const links::Reports& reports) {
-  const broker::ImagePtr image = home_->broker().image();
+  const broker::ImagePtr image = local_cluster_->broker().image();
   const auto before = std::exchange(mirrors_, {});
   partitions_ = 0;
   for (const auto& [id, name] : topics_.wanted) {
@@ -121,10 +122,10 @@ void CutKeeper::await_next() {
 }
 
 void CutKeeper::look_at_awaited(const links::Reports& reports) {
-  const broker::ImagePtr image = home_->broker().image();
-  awaited_obstacle_ =
-      awaited_ ? awaited_->advance(home_->situation(*image, reports), link_, topics_, reached_)
-               : "";
+  const broker::ImagePtr image = local_cluster_->broker().image();
+  awaited_obstacle_ = awaited_ ? awaited_->advance(local_cluster_->situation(*image, reports),
+                                                   link_, topics_, reached_)
+                               : "";
   // Only a newer cut shows that the source has lost what is awaited.
   if (!awaited_obstacle_.empty()) renew();
 }
@@ -138,7 +139,7 @@ void CutKeeper::forget_pending() {
 rt::Task<> CutKeeper::keep_asking() {
   while (!scope_.stop_requested()) {
     const base::Instant began = loop_->now();
-    const auto link = links::find_link(*home_->broker().image(), link_.name);
+    const auto link = links::find_link(*local_cluster_->broker().image(), link_.name);
     if (!link || link->paused() || mirrors_.empty() || !source_knows_cuts_) {
       source_problem_ = link && link->paused() ? "The link is paused." : "";
       co_await news_.wait(scope_.token());
@@ -152,7 +153,7 @@ rt::Task<> CutKeeper::keep_asking() {
 
 rt::Task<bool> CutKeeper::ask() {
   if (source_ == nullptr) {
-    auto options = co_await home_->options_for(link_);
+    auto options = co_await local_cluster_->options_for(link_);
     if (!options) source_problem_ = options.error();
     if (!options || scope_.stop_requested()) co_return false;
     source_ = std::make_unique<client::Cluster>(*loop_, std::move(*options));
@@ -233,14 +234,14 @@ void CutKeeper::sweep(links::TopicCuts& cuts, const metadata::Image& image) cons
   std::erase_if(cuts, [&](const auto& one) {
     const metadata::Topic* topic = image.topic(std::string_view(one.first));
     return one.second.kind == links::CutKind::kEmpty && topic != nullptr &&
-           home_->broker().publisher().topic_config(*topic)->remote_storage;
+           local_cluster_->broker().publisher().topic_config(*topic)->remote_storage;
   });
 }
 
 rt::Task<> CutKeeper::store_reached(links::TopicCuts beginning) {
   links::Reports reports;
-  if (!pending_.empty()) reports = co_await home_->gather({});
-  const broker::ImagePtr image = home_->broker().image();
+  if (!pending_.empty()) reports = co_await local_cluster_->gather({});
+  const broker::ImagePtr image = local_cluster_->broker().image();
   // A failover has chosen the stored cut.
   if (std::ranges::any_of(links::topics_of_link(*image, link_.name), is_finding_tails)) co_return;
   const links::TopicCuts before = links::cuts_in_ledger(*image, link_.name);
@@ -249,8 +250,8 @@ rt::Task<> CutKeeper::store_reached(links::TopicCuts beginning) {
   sweep(cuts, *image);
   links::CutProgress progress{.obstacle = why_none(*image, reports)};
   if (progress.obstacle.empty()) {
-    progress =
-        links::advance_cuts(cuts, home_->situation(*image, reports), link_, topics_, pending_);
+    progress = links::advance_cuts(cuts, local_cluster_->situation(*image, reports), link_, topics_,
+                                   pending_);
   } else {
     cuts.clear();
     can_store_ = false;
@@ -294,10 +295,11 @@ rt::Task<bool> CutKeeper::store(broker::ImagePtr image, const links::TopicCuts* 
     change = links::store_cuts(*image, link_, {}, std::nullopt);
   }
   if (!change || scope_.stop_requested()) co_return false;
-  if (auto pauses = pauses_for_holds(*home_, *image, link_.name, *cuts, good_until_);
+  if (auto pauses = pauses_for_holds(*local_cluster_, *image, link_.name, *cuts, good_until_);
       !pauses.empty()) {
-    const std::vector<Home::Result> noted = co_await home_->store(std::move(pauses));
-    for (const Home::Result& one : noted) {
+    const std::vector<LocalCluster::Result> noted =
+        co_await local_cluster_->store(std::move(pauses));
+    for (const LocalCluster::Result& one : noted) {
       if (one.error_code == wire::ErrorCode::kNone) continue;
       obstacle_ = "A pause of retention cannot be stored here: " + one.error_message;
       co_return false;
@@ -309,13 +311,14 @@ rt::Task<bool> CutKeeper::store(broker::ImagePtr image, const links::TopicCuts* 
     bytes += std::ssize(one.name) + (one.value ? std::ssize(*one.value) : 0);
   }
   store_at_ = std::max(store_at_, loop_->now() + kCutPausePerByte * bytes);
-  const std::vector<Home::Result> results = co_await home_->store(std::vector(1, *change));
+  const std::vector<LocalCluster::Result> results =
+      co_await local_cluster_->store(std::vector(1, *change));
   if (results.front().error_code == wire::ErrorCode::kNone) co_return fits;
   obstacle_ = "The cut cannot be stored here: " + results.front().error_message;
   co_return false;
 }
 
-void CutKeeper::tell(links::LinkNote& note) const {
+void CutKeeper::add_to_note(links::LinkNote& note) const {
   if (good_until_) note.cut_age_ms = std::max<std::int64_t>(loop_->wall_now() - *good_until_, 0);
   note.cut_problem = obstacle_.empty() ? source_problem_ : obstacle_;
   if (note.cut_problem.empty()) note.cut_problem = awaited_obstacle_;

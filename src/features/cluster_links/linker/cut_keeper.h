@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "linker/home.h"
+#include "linker/local_cluster.h"
 #include "links/cut_plan.h"
 #include "rt/sync.h"
 
@@ -20,7 +20,8 @@ namespace moldau::linker {
 
 class CutKeeper {
  public:
-  explicit CutKeeper(Home& home) : home_(&home), loop_(&home.loop()), scope_(*loop_) {}
+  explicit CutKeeper(LocalCluster& local_cluster)
+      : local_cluster_(&local_cluster), loop_(&local_cluster.loop()), scope_(*loop_) {}
 
   // Updates the link and the topics for which cuts are kept. The link's manager calls this in every
   // round before it applies the round's changes, so a topic has a cut before it becomes a mirror.
@@ -40,7 +41,7 @@ class CutKeeper {
   [[nodiscard]] bool has_awaited() const { return awaited_ && awaited_->ends.empty(); }
   // Writes the age of the stored cut, and any error that blocks a newer one, into the link's
   // status.
-  void tell(links::LinkNote& note) const;
+  void add_to_note(links::LinkNote& note) const;
   rt::Task<> stop();
 
  private:
@@ -59,7 +60,7 @@ class CutKeeper {
   rt::Task<bool> store(broker::ImagePtr image, const links::TopicCuts* cuts,
                        std::optional<base::Timestamp> time);
 
-  Home* home_;
+  LocalCluster* local_cluster_;
   rt::Loop* loop_;
   links::LinkSpec link_;
   links::CutScope topics_;

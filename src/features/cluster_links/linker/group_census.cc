@@ -95,13 +95,13 @@ rt::Task<client::ClientResult<GroupCensus>> take_kafka_census(client::Cluster* s
 
 // The link's pattern has no part in this: by patterns a client could spell out the hidden names.
 rt::Task<client::ClientResult<std::set<base::TopicName>>> find_hidden_readers(
-    Home* home, const broker::RequestContext* context) {
-  const broker::ApiContext& shard = home->broker().shard(0);
-  const broker::ImagePtr image = home->broker().image();
+    LocalCluster* local_cluster, const broker::RequestContext* context) {
+  const broker::ApiContext& shard = local_cluster->broker().shard(0);
+  const broker::ImagePtr image = local_cluster->broker().image();
   std::set<base::TopicName> topics;
   const metadata::Topic* offsets = image->topic(broker::kOffsetsTopic);
   if (offsets == nullptr) co_return topics;
-  client::Cluster* own = home->own_cluster().get();
+  client::Cluster* own = local_cluster->client().get();
   bool led = own != nullptr;
   for (const auto& [index, partition] : offsets->partitions) led = led && partition.has_leader();
   if (!led) co_return client::fail(client::ClientErrorKind::kBroker, "");
@@ -170,12 +170,12 @@ rt::Task<client::ClientResult<GroupCensus>> take_census(client::Cluster* source,
   co_return census;
 }
 
-rt::Task<wire::VisitSourceResponse> tell_census(Home* home, broker::RequestContext context,
-                                                bool with_hidden) {
-  const broker::ApiContext& shard = home->broker().shard(0);
+rt::Task<wire::VisitSourceResponse> serve_census(LocalCluster* local_cluster,
+                                                 broker::RequestContext context, bool with_hidden) {
+  const broker::ApiContext& shard = local_cluster->broker().shard(0);
   wire::VisitSourceResponse response;
   response.tells_groups = true;
-  const broker::ImagePtr image = home->broker().image();
+  const broker::ImagePtr image = local_cluster->broker().image();
   for (const auto& [id, settings] : group_settings_in(*image)) {
     if (!broker::may_see(shard, context, id)) continue;
     auto& group = response.groups.emplace_back();
@@ -192,7 +192,7 @@ rt::Task<wire::VisitSourceResponse> tell_census(Home* home, broker::RequestConte
     }
   }
   if (!with_hidden) co_return response;
-  const auto topics = co_await find_hidden_readers(home, &context);
+  const auto topics = co_await find_hidden_readers(local_cluster, &context);
   if (topics) response.hidden_readers.assign(topics->begin(), topics->end());
   // The error's own text may name a hidden group.
   if (!topics) response.hidden_problem = "a group coordinator of the source is not available";

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "client/group_admin.h"
-#include "linker/home.h"
+#include "linker/local_cluster.h"
 #include "linker/share_offsets.h"
 #include "server/request_context.h"
 
@@ -46,8 +46,8 @@ rt::Task<client::ClientResult<GroupCensus>> take_census(client::Cluster* source,
                                                         bool with_hidden);
 
 // Builds this cluster's response when another cluster's link calls take_census() on it.
-rt::Task<wire::VisitSourceResponse> tell_census(Home* home, broker::RequestContext context,
-                                                bool with_hidden);
+rt::Task<wire::VisitSourceResponse> serve_census(LocalCluster* local_cluster,
+                                                 broker::RequestContext context, bool with_hidden);
 
 // Returns the settings of every group that has any in `image`.
 [[nodiscard]] std::map<base::GroupId, config::Values> group_settings_in(

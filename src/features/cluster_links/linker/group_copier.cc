@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/planted.h"
-#include "linker/whole_listing.h"
+#include "linker/complete_listing.h"
 #include "links/gaps.h"
 #include "wire/link_commands.h"
 
@@ -53,7 +53,7 @@ bool reaches_all(const links::Offsets& ends, const links::Offsets& offsets) {
 struct GroupCopier::Pass {
   // Of one topic. A lasting problem hides one that passes.
   void hold(const base::TopicName& topic, std::string why, bool lasting) {
-    Standing& standing = standings[topic];
+    TopicStatus& standing = standings[topic];
     standing.complete = false;
     if (!standing.problem.empty() && (standing.lasting || !lasting)) return;
     standing.problem = std::move(why);
@@ -90,7 +90,7 @@ struct GroupCopier::Pass {
   base::Instant began;
   bool recheck = false;
   KnownOffsets offsets;
-  std::map<base::TopicName, Standing> standings;
+  std::map<base::TopicName, TopicStatus> standings;
   std::string problem;
   bool problem_lasts = false;
   bool changed = false;
@@ -170,7 +170,7 @@ void GroupCopier::take_awaited(const Pass& pass, const Reading& present) {
 
 void GroupCopier::keep_to_cut(Pass& pass, ReadOffsets& at_source) {
   if (base::planted(base::PlantedBug::kOffsetsAheadOfCut)) return;
-  const broker::ImagePtr image = home_->broker().image();
+  const broker::ImagePtr image = local_cluster_->broker().image();
   std::map<base::TopicName, links::CutOffsets> cuts;
   for (const auto& [name, topic] : pass.topics) {
     const auto local = links::LocalTopic::find(*image, name.view());
@@ -351,7 +351,7 @@ void GroupCopier::finish(Pass& pass) {
   }
   bool complete = true;
   for (auto& [name, next] : pass.standings) {
-    Standing& standing = standings_[name];
+    TopicStatus& standing = standings_[name];
     const links::Offsets& ends = pass.topics.at(name).ends;
     complete = complete && next.complete;
     standing.complete = next.complete;
@@ -399,10 +399,10 @@ rt::Task<std::string> GroupCopier::copy(client::Cluster* source, client::Cluster
   }
   GroupListing listing = list_consumer_groups(source, &groups);
   const auto listed =
-      co_await (last ? whole_listing(source, std::move(listing)) : std::move(listing));
+      co_await (last ? complete_listing(source, std::move(listing)) : std::move(listing));
   const OffsetReading reading = last ? OffsetReading::kStable : OffsetReading::kCommitted;
   ReadOffsets at_source = co_await read_offsets(source, listed, reading, std::move(told_));
-  told_ = std::move(at_source.told).value_or(ToldGroups());
+  told_ = std::move(at_source.told).value_or(CachedGroups());
   keep_to_cut(pass, at_source);
   take_source(pass, std::move(at_source));
   co_await settle(own, &pass);
@@ -419,28 +419,29 @@ bool GroupCopier::is_living_copy(const links::LocalTopic& mirror, const base::Gr
   if (!here.origin ||
       (!here.origin->copied && here.origin->committed_at >= links::mirror_since(mirror)))
     return false;
-  const Standing* standing = standing_of(id.topic);
+  const TopicStatus* standing = status_of(id.topic);
   return standing == nullptr || !standing->complete || original != nullptr ||
          (awaited_ && awaited_->find(group, id) != nullptr);
 }
 
 rt::Task<> GroupCopier::renew(links::LinkSpec link) {
-  rt::Loop& loop = home_->loop();
+  rt::Loop& loop = local_cluster_->loop();
   const std::string groups(link.get(wire::link_setting::kGroups));
   if (loop.now() < renew_at_ || link.merges() || groups.empty()) co_return;
   renew_at_ = loop.now() + kGroupsBusyPause;
-  const broker::ImagePtr image = home_->broker().image();
+  const broker::ImagePtr image = local_cluster_->broker().image();
   std::map<base::TopicName, links::LocalTopic> mirrors;
   for (const links::LocalTopic& topic : links::topics_of_link(*image, link.name)) {
     if (config::is_copying(topic.state())) mirrors.emplace(topic.topic().name, topic);
   }
-  client::Cluster* own = mirrors.empty() ? nullptr : home_->own_cluster().get();
+  client::Cluster* own = mirrors.empty() ? nullptr : local_cluster_->client().get();
   if (own == nullptr) co_return;
   const auto listed = co_await list_consumer_groups(own, &groups);
   if (!listed) co_return;
   const ReadOffsets here = co_await read_offsets(own, *listed, OffsetReading::kOrigins);
   const base::Milliseconds64 age =
-      base::Milliseconds64(home_->broker().config().offsets.retention) / kRenewalsInRetention;
+      base::Milliseconds64(local_cluster_->broker().config().offsets.retention) /
+      kRenewalsInRetention;
   std::vector<GroupCommit> commits;
   for (const auto& [group, offsets] : here.offsets) {
     GroupCommit commit{.group = group, .coordinator = listed->at(group), .copied = true};
@@ -458,13 +459,13 @@ rt::Task<> GroupCopier::renew(links::LinkSpec link) {
               std::min(age / 2, std::chrono::duration_cast<base::Milliseconds64>(kGroupsRecheck));
 }
 
-const GroupCopier::Standing* GroupCopier::standing_of(const base::TopicName& topic) const {
+const GroupCopier::TopicStatus* GroupCopier::status_of(const base::TopicName& topic) const {
   const auto found = standings_.find(topic);
   return found == standings_.end() ? nullptr : &found->second;
 }
 
-void GroupCopier::tell(links::TopicNote& note, base::Instant now) const {
-  const Standing* standing = standing_of(note.name);
+void GroupCopier::add_to_note(links::TopicNote& note, base::Instant now) const {
+  const TopicStatus* standing = status_of(note.name);
   if (standing == nullptr) return;
   if (standing->as_of) {
     note.offsets_age_ms = std::chrono::ceil<base::Milliseconds64>(now - *standing->as_of).count();
@@ -479,7 +480,7 @@ void GroupCopier::tell(links::TopicNote& note, base::Instant now) const {
 
 rt::Task<std::map<base::TopicName, std::string>> cap_group_offsets(client::Cluster* own,
                                                                    links::EndsByTopic ends) {
-  const auto listed = co_await whole_listing(own, list_consumer_groups(own, nullptr));
+  const auto listed = co_await complete_listing(own, list_consumer_groups(own, nullptr));
   const ReadOffsets all = co_await read_offsets(own, listed, OffsetReading::kStable);
   std::map<base::TopicName, std::string> problems;
   if (const auto read = all.check(); !read) {

@@ -35,10 +35,11 @@ using MirroredTopics = std::map<base::TopicName, MirroredTopic>;
 
 class GroupCopier {
  public:
-  GroupCopier(Home& home, CutKeeper& cuts) : home_(&home), cuts_(&cuts) {}
+  GroupCopier(LocalCluster& local_cluster, CutKeeper& cuts)
+      : local_cluster_(&local_cluster), cuts_(&cuts) {}
 
   // The status of one topic's group offsets, as of the latest copy() that included the topic.
-  struct Standing {
+  struct TopicStatus {
     // True if every group either has its offsets from the source or is listed in `left`.
     bool complete = false;
     std::string problem;
@@ -69,9 +70,9 @@ class GroupCopier {
   // source is known not to have it any more. This works while the source is unreachable.
   rt::Task<> renew(links::LinkSpec link);
   // Returns the status of a topic, or null before its first copy().
-  [[nodiscard]] const Standing* standing_of(const base::TopicName& topic) const;
+  [[nodiscard]] const TopicStatus* status_of(const base::TopicName& topic) const;
   // Writes the status of the topic that `note` names into `note`.
-  void tell(links::TopicNote& note, base::Instant now) const;
+  void add_to_note(links::TopicNote& note, base::Instant now) const;
   // Forgets every topic for whose name `keeps` returns false.
   template <class Keeps>
   void keep_only(Keeps keeps) {
@@ -119,18 +120,18 @@ class GroupCopier {
                                    const base::TopicPartition& id) const;
   void finish(Pass& pass);
 
-  Home* home_;
+  LocalCluster* local_cluster_;
   CutKeeper* cuts_;
   std::string groups_;
   MirroredTopics topics_;
   KnownOffsets known_;
-  ToldGroups told_;
+  CachedGroups told_;
   // The latest read for which the mirrors have every record that the source had at that time.
   Reading covered_;
   // A later read, which replaces `covered_` once the mirrors have caught up with it.
   std::optional<Reading> awaited_;
   base::Instant renew_at_;
-  std::map<base::TopicName, Standing> standings_;
+  std::map<base::TopicName, TopicStatus> standings_;
   base::Instant read_;
   base::Instant changed_;
   base::Instant rechecked_;

@@ -91,7 +91,7 @@ rt::Task<client::ClientResult<void>> read_some_offsets(client::Channel* channel,
       take_committed(group.group_id, group.error_code, group.topics, *found);
       continue;
     }
-    ToldGroup& told = (*found->told)[group.group_id];
+    CachedGroup& told = (*found->told)[group.group_id];
     if (told.digest == *digest) {
       found->unchanged.insert(group.group_id);
     } else {
@@ -240,7 +240,7 @@ client::ClientResult<void> ReadOffsets::check() const {
 
 rt::Task<ReadOffsets> read_offsets(client::Cluster* cluster,
                                    client::ClientResult<Coordinators> groups, OffsetReading reading,
-                                   std::optional<ToldGroups> told) {
+                                   std::optional<CachedGroups> told) {
   if (!groups) co_return ReadOffsets{.failure = groups.error(), .told = std::move(told)};
   std::map<base::BrokerId, std::vector<base::GroupId>> by_coordinator;
   for (const auto& [group, coordinator] : *groups) by_coordinator[coordinator].push_back(group);

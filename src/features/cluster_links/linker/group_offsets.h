@@ -20,11 +20,11 @@ using TopicErrors = std::map<base::TopicName, wire::ErrorCode>;
 
 // The offsets of one group in the last OffsetFetch response of a Moldau coordinator. The next
 // request includes `digest`, and the coordinator omits the offsets if they are unchanged.
-struct ToldGroup {
+struct CachedGroup {
   base::SharedBytes digest;
   std::vector<wire::OffsetFetchResponse::OffsetFetchResponseTopics> topics;
 };
-using ToldGroups = std::map<base::GroupId, ToldGroup>;
+using CachedGroups = std::map<base::GroupId, CachedGroup>;
 
 // The result of read_offsets(). It has the offsets that could be read, even if others failed.
 struct ReadOffsets {
@@ -39,7 +39,7 @@ struct ReadOffsets {
   // Set if an entire request has failed.
   std::optional<client::ClientError> failure;
   // The updated cache for the next read_offsets(). It is set only if this call was given a cache.
-  std::optional<ToldGroups> told;
+  std::optional<CachedGroups> told;
   // The groups whose offsets were taken from `told`, because the coordinator reported no change.
   std::set<base::GroupId> unchanged;
 };
@@ -64,7 +64,7 @@ rt::Task<client::ClientResult<Coordinators>> find_coordinators(client::Cluster* 
 // one.
 rt::Task<ReadOffsets> read_offsets(client::Cluster* cluster,
                                    client::ClientResult<Coordinators> groups, OffsetReading reading,
-                                   std::optional<ToldGroups> told = std::nullopt);
+                                   std::optional<CachedGroups> told = std::nullopt);
 
 struct GroupCommit {
   base::GroupId group;

@@ -112,7 +112,7 @@ void add_reordered(const base::GroupId& group, const std::vector<links::GroupSet
 
 void check_dead_letter_topic(const metadata::Image& image, const ConfiguredGroup& group,
                              const config::Values& settings) {
-  const std::string name(config::text_at(settings, config::kLetterTopicKey));
+  const std::string name(config::text_at(settings, config::kDeadLetterTopicKey));
   if (name.empty() || !group.has_begun) return;
   const auto topic = links::LocalTopic::find(image, name);
   if (topic && topic->state() == config::LinkState::kOpen) return;
@@ -139,11 +139,12 @@ rt::Task<client::ClientResult<GroupTopics>> chosen_groups_here(client::Cluster* 
 
 }  // namespace
 
-rt::Task<client::ClientResult<CarriedTopics>> copy_group_settings(Home* home, client::Cluster* own,
+rt::Task<client::ClientResult<CarriedTopics>> copy_group_settings(LocalCluster* local_cluster,
+                                                                  client::Cluster* own,
                                                                   const links::LinkSpec* link,
                                                                   const MirroredTopics* topics,
                                                                   GroupCensus census) {
-  const broker::ImagePtr image = home->broker().image();
+  const broker::ImagePtr image = local_cluster->broker().image();
   std::map<base::GroupId, config::Values> here = group_settings_in(*image);
   std::set<base::GroupId> ids = census.denied;
   std::size_t count = 0;
@@ -193,7 +194,7 @@ rt::Task<client::ClientResult<CarriedTopics>> copy_group_settings(Home* home, cl
   }
   if (std::optional<links::Change> change = ledger.change(*link)) {
     // The next copy notes again what is equal.
-    static_cast<void>(co_await home->store(std::vector{std::move(*change)}));
+    static_cast<void>(co_await local_cluster->store(std::vector{std::move(*change)}));
   }
   co_return carried;
 }

@@ -10,7 +10,8 @@
 namespace moldau::linker {
 
 // Applies the settings in `census`. Returns, for each mirror topic, what could not be copied.
-rt::Task<client::ClientResult<CarriedTopics>> copy_group_settings(Home* home, client::Cluster* own,
+rt::Task<client::ClientResult<CarriedTopics>> copy_group_settings(LocalCluster* local_cluster,
+                                                                  client::Cluster* own,
                                                                   const links::LinkSpec* link,
                                                                   const MirroredTopics* topics,
                                                                   GroupCensus census);

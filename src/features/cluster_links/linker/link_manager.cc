@@ -42,12 +42,12 @@ bool has_promoted(const metadata::Image& image, const links::LinkSpec& link,
 
 }  // namespace
 
-LinkManager::LinkManager(Home& home, MergeMemories& memories, links::LinkSpec link)
-    : home_(&home),
+LinkManager::LinkManager(LocalCluster& local_cluster, MergeMemories& memories, links::LinkSpec link)
+    : local_cluster_(&local_cluster),
       memories_(&memories),
-      loop_(&home.loop()),
+      loop_(&local_cluster.loop()),
       link_(std::move(link)),
-      caller_(home.caller(link_)),
+      caller_(local_cluster.caller(link_)),
       log_(*loop_, "link", kManagerLinesMax),
       scope_(*loop_) {
   scope_.spawn(run());
@@ -55,7 +55,7 @@ LinkManager::LinkManager(Home& home, MergeMemories& memories, links::LinkSpec li
 
 bool LinkManager::serves(const links::LinkSpec& link) const {
   return link.name == link_.name && link.connection() == link_.connection() &&
-         home_->caller(link).region == caller_.region;
+         local_cluster_->caller(link).region == caller_.region;
 }
 
 void LinkManager::hurry() {
@@ -74,10 +74,10 @@ bool LinkManager::check(base::Instant since) {
 std::optional<links::LinkNote> LinkManager::note() const {
   std::optional<links::LinkNote> told = note_;
   if (!told) return told;
-  cuts_.tell(*told);
+  cuts_.add_to_note(*told);
   for (links::TopicNote& topic : told->topics) {
-    copier_.tell(topic, loop_->now());
-    carrier_.tell(topic);
+    copier_.add_to_note(topic, loop_->now());
+    carrier_.add_to_note(topic);
     const auto heard = ends_.find(topic.name);
     if (heard == ends_.end()) continue;
     topic.source_ends = heard->second.ends;
@@ -99,7 +99,7 @@ rt::Task<> LinkManager::run() {
     hurried_ = false;
     checking_ = std::exchange(check_wanted_, false);
     if (checking_) check_began_ = loop_->now();
-    Round round{.image = home_->broker().image(), .began = loop_->now()};
+    Round round{.image = local_cluster_->broker().image(), .began = loop_->now()};
     std::optional<links::LinkSpec> now = links::find_link(*round.image, link_.name);
     if (now && serves(*now)) {
       link_ = std::move(*now);
@@ -121,12 +121,13 @@ rt::Task<> LinkManager::run() {
 
 rt::Task<std::string> LinkManager::take_round(Round* round) {
   if (source_ == nullptr) {
-    auto options = co_await source_options(loop_, &home_->broker().config(), link_, caller_);
+    auto options =
+        co_await source_options(loop_, &local_cluster_->broker().config(), link_, caller_);
     if (!options) co_return options.error();
     if (scope_.stop_requested()) co_return "";
     source_ = std::make_unique<client::Cluster>(*loop_, std::move(*options));
-    if (!home_->broker().config().access.link_key_file.empty() && links::has_credentials(link_) &&
-        links::key_id_of(link_).empty()) {
+    if (!local_cluster_->broker().config().access.link_key_file.empty() &&
+        links::has_credentials(link_) && links::key_id_of(link_).empty()) {
       log_.write(base::LogLevel::kWarn,
                  "the credentials of link {link} are stored without encryption; run: moldau link "
                  "encrypt {}",
@@ -149,7 +150,7 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
     co_return problem;
   }
   if (!link_.merges()) co_await learn_fork_points(round);
-  round->reports = co_await home_->gather({});
+  round->reports = co_await local_cluster_->gather({});
   if (round->draining) co_await learn_starts(round);
   plan(*round);
   co_await prove_tables(round);
@@ -191,13 +192,14 @@ rt::Task<> LinkManager::prove_tables(Round* round) {
     asked.topics.push_back(local->id());
   }
   if (failing_back.empty()) co_return;
-  const links::Reports reports = co_await home_->gather(std::move(asked));
+  const links::Reports reports = co_await local_cluster_->gather(std::move(asked));
   for (const auto& [topic, local] : failing_back) {
     links::Plan& planned = round->plans[topic->name];
     // Only its leaders can tell that a topic was never compacted. It waits for them fenced.
-    if (home_->is_compacted(local) || reports.all_of(local).empty() ||
+    if (local_cluster_->is_compacted(local) || reports.all_of(local).empty() ||
         links::has_compacted_tail(local, reports, planned)) {
-      co_await prove_table(home_, source_.get(), topic, local, &reports, &planned, &table_scans_);
+      co_await prove_table(local_cluster_, source_.get(), topic, local, &reports, &planned,
+                           &table_scans_);
     }
   }
 }
@@ -234,8 +236,8 @@ void LinkManager::leave_out(Round& round) const {
 
 void LinkManager::plan(Round& round) {
   links::Situation& situation = round.situation;
-  situation = home_->situation(*round.image, round.reports);
-  situation.defaults = broker::mirrored_defaults(home_->broker().shard(0), *round.image);
+  situation = local_cluster_->situation(*round.image, round.reports);
+  situation.defaults = broker::mirrored_defaults(local_cluster_->broker().shard(0), *round.image);
   std::erase_if(table_scans_,
                 [&](const auto& one) { return round.image->topic(one.first) == nullptr; });
   situation.left_out = &left_out_.get();
@@ -275,12 +277,12 @@ rt::Task<bool> LinkManager::carry_out(Round* round) {
       owners.push_back(name);
     }
   }
-  const std::vector<Home::Result> results = co_await home_->store(changes);
+  const std::vector<LocalCluster::Result> results = co_await local_cluster_->store(changes);
   for (std::size_t i = 0; i < results.size(); ++i) {
     if (results[i].error_code == wire::ErrorCode::kNone) {
       if (links::changes_only_epochs(changes[i])) continue;
       round->changed = round->changed || round->plans[owners[i]].state != wire::link_word::kMerging;
-    } else if (!may_pass(results[i])) {
+    } else if (!is_transient(results[i])) {
       take_refusal(*round, owners[i], changes[i], results[i].error_message);
     }
   }
@@ -327,7 +329,8 @@ void LinkManager::keep_notes(const Round& round, std::string problem) {
     topic.problem = planned.problem;
     // The link goes on with such a mirror, which counts as halted all the same.
     const auto local = links::LocalTopic::find(*round.image, name.view());
-    if (local && planned.state == wire::link_word::kMirroring) links::tell_if_stale(topic, *local);
+    if (local && planned.state == wire::link_word::kMirroring)
+      links::report_if_stale(topic, *local);
     // Brokers of every release refuse a switchover by this field.
     if (round.refused.contains(name)) topic.groups_problem = planned.problem;
     // A description takes any other note of a promoted topic for one from before the promotion.
@@ -336,7 +339,7 @@ void LinkManager::keep_notes(const Round& round, std::string problem) {
     }
     // A mirror that was promoted during the round would see a circle in its source's failing back.
     if (planned.state == wire::link_word::kStopped &&
-        has_promoted(*home_->broker().image(), link_, name) &&
+        has_promoted(*local_cluster_->broker().image(), link_, name) &&
         !has_promoted(*round.image, link_, name)) {
       topic.state = wire::link_word::kStarting;
       topic.problem.clear();

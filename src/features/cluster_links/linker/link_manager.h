@@ -12,8 +12,8 @@
 
 #include "linker/access_copier.h"
 #include "linker/group_copier.h"
-#include "linker/home.h"
 #include "linker/left_out.h"
+#include "linker/local_cluster.h"
 #include "linker/state_carrier.h"
 #include "linker/table_proof.h"
 #include "links/survey.h"
@@ -30,7 +30,7 @@ using MergeMemories = std::map<base::TopicId, links::MergeMemory>;
 
 class LinkManager {
  public:
-  LinkManager(Home& home, MergeMemories& memories, links::LinkSpec link);
+  LinkManager(LocalCluster& local_cluster, MergeMemories& memories, links::LinkSpec link);
 
   // Returns whether this manager can go on serving `link`: the name, the connection settings and
   // the region that is declared to the source are all unchanged.
@@ -118,7 +118,7 @@ class LinkManager {
                                                          std::vector<base::TopicName> names);
   void take_fetched_ends(const Round& round);
 
-  Home* home_;
+  LocalCluster* local_cluster_;
   MergeMemories* memories_;
   rt::Loop* loop_;
   links::LinkSpec link_;
@@ -137,11 +137,11 @@ class LinkManager {
   broker::ReplicationThrottle ends_pace_;
   // The topics for which the source has been notified that copying begins.
   std::set<base::TopicId> announced_;
-  AccessCopier access_{*home_};
+  AccessCopier access_{*local_cluster_};
   LeftOutTopics left_out_;
-  CutKeeper cuts_{*home_};
-  GroupCopier copier_{*home_, cuts_};
-  StateCarrier carrier_{*home_};
+  CutKeeper cuts_{*local_cluster_};
+  GroupCopier copier_{*local_cluster_, cuts_};
+  StateCarrier carrier_{*local_cluster_};
   TableScans table_scans_;
   // The error of the latest GroupCopier::copy(), or an empty string.
   std::string groups_problem_;

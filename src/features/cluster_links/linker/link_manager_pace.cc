@@ -95,10 +95,10 @@ rt::Task<client::ClientResult<wire::VisitSourceResponse>> LinkManager::visit_cha
       question.stamp = at->second.stamp;
     }
     const auto local = links::LocalTopic::find(*round->image, asked.name.view());
-    if (request.merges && asked.copies && local && home_->is_compacted(*local)) {
+    if (request.merges && asked.copies && local && local_cluster_->is_compacted(*local)) {
       question.table = local->settings();
     }
-    if (std::optional<links::VisitAnswer> known = visits_.recall(question, loop_->now())) {
+    if (std::optional<links::VisitResponse> known = visits_.recall(question, loop_->now())) {
       all.topics.push_back(std::move(*known));
     } else {
       open.emplace(asked.name, std::move(question));
@@ -108,7 +108,7 @@ rt::Task<client::ClientResult<wire::VisitSourceResponse>> LinkManager::visit_cha
   if (request.topics.empty()) co_return all;
   auto told = CO_TRY(co_await source_->call_any<wire::VisitSourceResponse>(
       std::move(request), source_->default_deadline()));
-  for (links::VisitAnswer& answer : told.topics) {
+  for (links::VisitResponse& answer : told.topics) {
     if (auto asked = open.extract(answer.name)) {
       visits_.keep(std::move(asked.mapped()), answer, loop_->now());
     }

@@ -25,7 +25,7 @@ bool is_apache_kafka(const links::SourceTopic& source, const links::Plan& plan) 
 
 rt::Task<std::string> LinkManager::copy_groups(Round* round) {
   const std::vector<links::Switchover> drained = links::drained_switchovers(
-      home_->situation(*round->image, round->reports), link_.name, round->plans);
+      local_cluster_->situation(*round->image, round->reports), link_.name, round->plans);
   const std::string groups(link_.merges() ? "" : link_.get(wire::link_setting::kGroups));
   copier_.keep_only(
       [&](const base::TopicName& name) { return !groups.empty() && round->plans.contains(name); });
@@ -33,7 +33,7 @@ rt::Task<std::string> LinkManager::copy_groups(Round* round) {
   const MirroredTopics topics = groups.empty() ? MirroredTopics() : mirrored(*round, drained);
   const bool due = !topics.empty() &&
                    (checking_ || copier_.is_due(groups, topics, loop_->now(), round->draining));
-  client::Cluster* own = due ? home_->own_cluster().get() : nullptr;
+  client::Cluster* own = due ? local_cluster_->client().get() : nullptr;
   if (own != nullptr) {
     problem = groups_problem_ = co_await copier_.copy(source_.get(), own, groups, topics);
   } else if (due) {
@@ -46,16 +46,16 @@ rt::Task<std::string> LinkManager::copy_groups(Round* round) {
   const std::string access_trouble = access_.trouble();
   for (const links::Switchover& switchover : drained) {
     // Null where the offsets are not copied.
-    const auto standing = [&](const links::LocalTopic& topic) -> const GroupCopier::Standing* {
+    const auto standing = [&](const links::LocalTopic& topic) -> const GroupCopier::TopicStatus* {
       const base::TopicName& name = topic.topic().name;
-      return own != nullptr && topics.contains(name) ? copier_.standing_of(name) : nullptr;
+      return own != nullptr && topics.contains(name) ? copier_.status_of(name) : nullptr;
     };
     const bool ends = groups.empty() || std::ranges::all_of(switchover, [&](const auto& topic) {
                         return standing(topic) != nullptr && standing(topic)->complete;
                       });
     for (const links::LocalTopic& topic : switchover) {
       links::Plan& planned = round->plans[topic.topic().name];
-      const GroupCopier::Standing* of_topic = standing(topic);
+      const GroupCopier::TopicStatus* of_topic = standing(topic);
       if (!ends || !access_trouble.empty()) planned.changes.clear();
       if (!access_trouble.empty()) planned.problem = access_trouble;
       if (!ends && of_topic != nullptr) planned.problem = of_topic->problem;

@@ -178,8 +178,9 @@ rt::Task<std::string> LinkManager::learn_settings(Round* round) {
 void LinkManager::refuse_unfit_merges(Round& round) const {
   for (const links::SourceTopic& topic : round.topics) {
     const auto local = links::LocalTopic::find(*round.image, topic.name.view());
-    std::string why = links::merge_refusal(local, local && home_->is_compacted(*local), topic);
-    if (why.empty() && source_->cluster_id() == home_->broker().cluster_id()) {
+    std::string why =
+        links::merge_refusal(local, local && local_cluster_->is_compacted(*local), topic);
+    if (why.empty() && source_->cluster_id() == local_cluster_->broker().cluster_id()) {
       why = "The source has the id of this cluster. Regions need ids of their own to be merged.";
     }
     std::vector<links::Peer> others;
@@ -196,7 +197,7 @@ void LinkManager::refuse_unfit_merges(Round& round) const {
 
 rt::Task<std::string> LinkManager::visit(Round* round) {
   wire::VisitSourceRequest request;
-  request.cluster_id = home_->broker().cluster_id();
+  request.cluster_id = local_cluster_->broker().cluster_id();
   request.merges = link_.merges();
   std::map<base::TopicName, std::size_t> places;
   for (const links::SourceTopic& topic : round->topics) {
@@ -261,7 +262,7 @@ rt::Task<> LinkManager::learn_starts(Round* round) {
   for (links::SourceTopic& topic : round->topics) {
     topic.starts = std::move(starts[topic.name]);
     if (const auto local = links::LocalTopic::find(*round->image, topic.name.view()))
-      co_await pass_expired_bytes(home_->own_cluster().get(), *local, &round->reports, &topic);
+      co_await pass_expired_bytes(local_cluster_->client().get(), *local, &round->reports, &topic);
   }
 }
 

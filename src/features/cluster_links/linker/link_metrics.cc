@@ -84,7 +84,7 @@ broker::MetricFamilies families_of(const std::vector<LinkSnapshot>& snapshots) {
 }  // namespace
 
 rt::Task<broker::MetricFamilies> LinkNode::metrics() {
-  const broker::BrokerServices* broker = &home_.broker();
+  const broker::BrokerServices* broker = &local_cluster_.broker();
   std::vector<LinkSnapshot> found;
   if (!broker->serving() || !broker->config().is_broker) co_return {};
   for (links::LinkSpec& link : links::links_in(*broker->image())) {
@@ -104,7 +104,7 @@ rt::Task<broker::MetricFamilies> LinkNode::metrics() {
     const auto link = std::ranges::find(found, note.link, &LinkSnapshot::name);
     if (link == found.end()) continue;
     add_note(*link, note);
-    link->cut_age = age_of_cut(*broker->image(), note, home_.loop().wall_now());
+    link->cut_age = age_of_cut(*broker->image(), note, local_cluster_.loop().wall_now());
   }
   co_return families_of(found);
 }

@@ -142,9 +142,10 @@ coord::CopiedTopic copied_topic(const config::Values& settings) {
 
 }  // namespace
 
-LinkNode::LinkNode(broker::BrokerServices& broker) : home_(broker, *this), scope_(broker.loop0()) {
+LinkNode::LinkNode(broker::BrokerServices& broker)
+    : local_cluster_(broker, *this), scope_(broker.loop0()) {
   for (std::size_t i = 0; i < broker.shard_count(); ++i) {
-    promotions_.push_back(std::make_unique<LoopPromotions>(broker.shard(i), home_));
+    promotions_.push_back(std::make_unique<LoopPromotions>(broker.shard(i), local_cluster_));
     broker.shard(i).groups().read_copied_topics_by(&copied_topic);
   }
 }
@@ -170,7 +171,7 @@ rt::Task<> LinkNode::remove_awaited_topics(broker::ApiContext* shard,
 }
 
 void LinkNode::image_applied() {
-  const broker::ImagePtr image = home_.broker().image();
+  const broker::ImagePtr image = local_cluster_.broker().image();
   const bool same_settings = seen_ && seen_->same_as(image->configs());
   seen_ = image->configs();
   if (scope_.stop_requested() || (same_settings && !following_)) return;
@@ -182,7 +183,7 @@ void LinkNode::image_applied() {
 }
 
 void LinkNode::make_loops() {
-  broker::BrokerServices& broker = home_.broker();
+  broker::BrokerServices& broker = local_cluster_.broker();
   const std::int64_t fetch_bytes =
       config::limit_for(broker.config().layers, config::MemoryUse::kLinks, INT64_MAX) /
       static_cast<std::int64_t>(broker.shard_count());
@@ -191,7 +192,7 @@ void LinkNode::make_loops() {
       config::limit_for(broker.config().layers, config::MemoryUse::kMergedKeys,
                         static_cast<std::int64_t>(kWindowKeysMax * key_bytes)));
   for (std::size_t i = loops_.size(); i < broker.shard_count(); ++i) {
-    loops_.push_back(std::make_unique<LoopLinks>(broker.shard(i).replicas(), home_,
+    loops_.push_back(std::make_unique<LoopLinks>(broker.shard(i).replicas(), local_cluster_,
                                                  broker.cluster_id(), fetch_bytes,
                                                  window_bytes / key_bytes));
   }
@@ -199,13 +200,13 @@ void LinkNode::make_loops() {
 
 rt::Task<> LinkNode::follow() {
   make_loops();
-  rt::Loop& loop = home_.loop();
+  rt::Loop& loop = local_cluster_.loop();
   base::Instant next_abort = loop.now();
   bool returns = false;
   while (!scope_.stop_requested()) {
     changed_ = false;
-    const broker::ImagePtr image = home_.broker().image();
-    update_rates(rates_, *image, home_.broker().node_id());
+    const broker::ImagePtr image = local_cluster_.broker().image();
+    update_rates(rates_, *image, local_cluster_.broker().node_id());
     for (const std::unique_ptr<LoopLinks>& one : loops_) {
       co_await rt::call(loop, one->loop(), one->follow(image, rates_));
     }
@@ -218,7 +219,7 @@ rt::Task<> LinkNode::follow() {
     }
     const bool returned = std::exchange(returns, moving && is_promoted_again(*image));
     if (returns && !returned) scope_.spawn(abort_abandoned(false));
-    if (links::manager_in(*image) == home_.broker().node_id()) {
+    if (links::manager_in(*image) == local_cluster_.broker().node_id()) {
       if (moving && !std::exchange(in_transitions_, true)) scope_.spawn(run_transitions());
       if (!links::filling_mirrors(*image).empty() && !std::exchange(watching_fillings_, true)) {
         scope_.spawn(watch_fillings());
@@ -235,17 +236,17 @@ rt::Task<> LinkNode::follow() {
 }
 
 rt::Task<> LinkNode::abort_abandoned(bool if_failing_back) {
-  if (!co_await rt::sleep_for(home_.loop(), kAbandonedAfter, scope_.token())) co_return;
-  if (if_failing_back && !is_failing_back(*home_.broker().image())) co_return;
+  if (!co_await rt::sleep_for(local_cluster_.loop(), kAbandonedAfter, scope_.token())) co_return;
+  if (if_failing_back && !is_failing_back(*local_cluster_.broker().image())) co_return;
   for (std::size_t i = 0; i < promotions_.size() && !scope_.stop_requested(); ++i) {
-    co_await rt::call(home_.loop(), loops_[i]->loop(),
+    co_await rt::call(local_cluster_.loop(), loops_[i]->loop(),
                       promotions_[i]->abort_abandoned(kAbandonedAfter));
   }
 }
 
 void LinkNode::keep_managers(const metadata::Image& image) {
   std::vector<links::LinkSpec> specs;
-  if (links::manager_in(image) == home_.broker().node_id()) specs = links::links_in(image);
+  if (links::manager_in(image) == local_cluster_.broker().node_id()) specs = links::links_in(image);
   for (auto at = managers_.begin(); at != managers_.end();) {
     const auto serves = [&](const links::LinkSpec& link) { return at->second->serves(link); };
     if (std::ranges::any_of(specs, serves)) {
@@ -258,7 +259,8 @@ void LinkNode::keep_managers(const metadata::Image& image) {
   }
   for (const links::LinkSpec& link : specs) {
     std::unique_ptr<LinkManager>& manager = managers_[link.name];
-    if (manager == nullptr) manager = std::make_unique<LinkManager>(home_, memories_, link);
+    if (manager == nullptr)
+      manager = std::make_unique<LinkManager>(local_cluster_, memories_, link);
     const std::string commanded = commands_in(image, link);
     if (std::exchange(commanded_[link.name], commanded) != commanded) manager->hurry();
   }
@@ -274,29 +276,31 @@ rt::Task<> LinkNode::retire(LinkManager* manager) {
 rt::Task<> LinkNode::run_transitions() {
   while (co_await take_transitions()) {
     const base::Duration pause = transition_problems_.empty() ? kTransitionLook : kTransitionRetry;
-    if (!co_await rt::sleep_for(home_.loop(), pause, scope_.token())) break;
+    if (!co_await rt::sleep_for(local_cluster_.loop(), pause, scope_.token())) break;
   }
   transition_problems_.clear();
   in_transitions_ = false;
 }
 
 rt::Task<bool> LinkNode::take_transitions() {
-  const broker::ImagePtr image = home_.broker().image();
+  const broker::ImagePtr image = local_cluster_.broker().image();
   const std::vector<links::LocalTopic> topics = topics_in_transition(*image);
-  if (topics.empty() || links::manager_in(*image) != home_.broker().node_id()) co_return false;
-  const links::Reports reports = co_await home_.gather({});
+  if (topics.empty() || links::manager_in(*image) != local_cluster_.broker().node_id())
+    co_return false;
+  const links::Reports reports = co_await local_cluster_.gather({});
   std::vector<links::Change> changes;
   std::vector<base::TopicName> owners;
   for (const links::LocalTopic& topic : topics) {
-    for (links::Change& change : links::plan_transition(home_.situation(*image, reports), topic,
-                                                        home_.is_compacted(topic))) {
+    for (links::Change& change :
+         links::plan_transition(local_cluster_.situation(*image, reports), topic,
+                                local_cluster_.is_compacted(topic))) {
       changes.push_back(std::move(change));
       owners.push_back(topic.topic().name);
     }
   }
   std::map<base::TopicName, std::string> problems;
   if (links::EndsByTopic rewound = rewound_by(*image, changes); !rewound.empty()) {
-    client::Cluster* own = home_.own_cluster().get();
+    client::Cluster* own = local_cluster_.client().get();
     if (own == nullptr) co_return true;
     auto held = co_await cap_group_offsets(own, rewound);
     held.merge(co_await cap_share_starts(own, rewound));
@@ -308,44 +312,46 @@ rt::Task<bool> LinkNode::take_transitions() {
       owners.erase(owners.begin() + static_cast<std::ptrdiff_t>(i));
     }
   }
-  const std::vector<Home::Result> results = co_await home_.store(std::move(changes));
+  const std::vector<LocalCluster::Result> results =
+      co_await local_cluster_.store(std::move(changes));
   for (std::size_t i = 0; i < results.size(); ++i) {
-    if (results[i].error_code == wire::ErrorCode::kNone || may_pass(results[i])) continue;
+    if (results[i].error_code == wire::ErrorCode::kNone || is_transient(results[i])) continue;
     problems[owners[i]] = "This cluster refuses its next step: " + results[i].error_message;
   }
-  problems.merge(co_await settle_at_cuts(&home_, image, &reports));
+  problems.merge(co_await settle_at_cuts(&local_cluster_, image, &reports));
   transition_problems_ = std::move(problems);
   co_return true;
 }
 
 rt::Task<> LinkNode::watch_fillings() {
   links::FillingGoals goals;
-  const base::Instant began = home_.loop().now();
+  const base::Instant began = local_cluster_.loop().now();
   for (;;) {
-    const broker::ImagePtr image = home_.broker().image();
+    const broker::ImagePtr image = local_cluster_.broker().image();
     const std::vector<links::LocalTopic> topics = links::filling_mirrors(*image);
-    if (topics.empty() || links::manager_in(*image) != home_.broker().node_id()) break;
+    if (topics.empty() || links::manager_in(*image) != local_cluster_.broker().node_id()) break;
     wire::ReportLinksRequest asked;
     for (const links::LocalTopic& topic : topics) asked.topics.push_back(topic.id());
-    const base::Instant now = home_.loop().now();
-    const links::Reports reports = co_await home_.gather(std::move(asked));
+    const base::Instant now = local_cluster_.loop().now();
+    const links::Reports reports = co_await local_cluster_.gather(std::move(asked));
     // What is not stored is planned again.
-    static_cast<void>(co_await home_.store(goals.plan(topics, reports, now)));
-    const auto pause = std::clamp<base::Duration>((home_.loop().now() - began) / kFillingLookShare,
-                                                  kTransitionLook, kFillingLookMax);
-    if (!co_await rt::sleep_for(home_.loop(), pause, scope_.token())) break;
+    static_cast<void>(co_await local_cluster_.store(goals.plan(topics, reports, now)));
+    const auto pause =
+        std::clamp<base::Duration>((local_cluster_.loop().now() - began) / kFillingLookShare,
+                                   kTransitionLook, kFillingLookMax);
+    if (!co_await rt::sleep_for(local_cluster_.loop(), pause, scope_.token())) break;
   }
   watching_fillings_ = false;
 }
 
 rt::Task<> LinkNode::pass_rules_on() {
   for (;;) {
-    const broker::ImagePtr image = home_.broker().image();
+    const broker::ImagePtr image = local_cluster_.broker().image();
     std::vector<links::Change> changes = links::rules_to_inherit(*image);
-    if (changes.empty() || links::manager_in(*image) != home_.broker().node_id()) break;
+    if (changes.empty() || links::manager_in(*image) != local_cluster_.broker().node_id()) break;
     // What is not stored is planned again.
-    static_cast<void>(co_await home_.store(std::move(changes)));
-    if (!co_await rt::sleep_for(home_.loop(), kTransitionRetry, scope_.token())) break;
+    static_cast<void>(co_await local_cluster_.store(std::move(changes)));
+    if (!co_await rt::sleep_for(local_cluster_.loop(), kTransitionRetry, scope_.token())) break;
   }
   passing_rules_on_ = false;
 }
@@ -361,16 +367,16 @@ rt::Task<> LinkNode::stop_all() {
   for (auto& [name, manager] : std::exchange(managers_, {})) {
     scope_.spawn(retire(retiring_.emplace_back(std::move(manager)).get()));
   }
-  co_await home_.own_cluster().close();
+  co_await local_cluster_.client().close();
   for (const std::unique_ptr<LoopLinks>& one : loops_) {
-    co_await rt::call(home_.loop(), one->loop(), one->stop());
+    co_await rt::call(local_cluster_.loop(), one->loop(), one->stop());
   }
 }
 
 rt::Task<> LinkNode::join() { co_await scope_.join(); }
 
 rt::Task<wire::DescribeResidencyResponse> LinkNode::describe_residency(bool all_topics) {
-  broker::BrokerServices& broker = home_.broker();
+  broker::BrokerServices& broker = local_cluster_.broker();
   wire::DescribeResidencyResponse response;
   response.cluster_id = broker.cluster_id();
   response.topics = links::describe_copies(*broker.image(), all_topics);
@@ -400,10 +406,10 @@ rt::Task<wire::ReportLinksResponse> LinkNode::report(wire::ReportLinksRequest re
                                         request.checked_topics.end());
   for (const std::unique_ptr<LoopLinks>& one : loops_) {
     auto reports =
-        co_await rt::call(home_.loop(), one->loop(),
+        co_await rt::call(local_cluster_.loop(), one->loop(),
                           one->report(request.topics, request.producer_id, request.with_written));
     if (!checked.empty()) {
-      reports = co_await rt::call(home_.loop(), one->loop(),
+      reports = co_await rt::call(local_cluster_.loop(), one->loop(),
                                   one->read_back(std::move(reports), checked, age));
     }
     std::ranges::move(reports, std::back_inserter(response.partitions));
@@ -411,10 +417,11 @@ rt::Task<wire::ReportLinksResponse> LinkNode::report(wire::ReportLinksRequest re
   if (!request.with_notes) co_return response;
   for (const auto& [name, manager] : managers_) {
     std::optional<links::LinkNote> note = manager->note();
-    const bool checking = name == request.checked_link && manager->check(home_.loop().now() - age);
+    const bool checking =
+        name == request.checked_link && manager->check(local_cluster_.loop().now() - age);
     if (!note) continue;
     note->checking = checking;
-    const broker::ImagePtr image = home_.broker().image();
+    const broker::ImagePtr image = local_cluster_.broker().image();
     for (const auto& [topic, problem] : transition_problems_) {
       const auto noted = std::ranges::find(note->topics, topic, &links::TopicNote::name);
       const auto local = links::LocalTopic::find(*image, topic.view());
@@ -435,21 +442,22 @@ rt::Task<wire::VisitSourceResponse> LinkNode::census(broker::RequestContext cont
   if (scope_.stop_requested()) co_return wire::VisitSourceResponse();
   // With them, stop() closes the client of this cluster.
   if (with_hidden) make_loops();
-  co_return co_await tell_census(&home_, std::move(context), with_hidden);
+  co_return co_await serve_census(&local_cluster_, std::move(context), with_hidden);
 }
 
 rt::Task<cuts::Result<cuts::Taken>> LinkNode::stored_cut(std::vector<base::TopicId> topics) {
   links::Reports reports;
   const auto read = [&] {
-    return links::cut_of_mirrors(home_.situation(*home_.broker().image(), reports), topics);
+    return links::cut_of_mirrors(
+        local_cluster_.situation(*local_cluster_.broker().image(), reports), topics);
   };
   wire::Cut cut = read();
   if (!cut.topics.empty()) {
     // Only the notes of the manager, for the cut's age.
-    reports = co_await home_.gather({.topics = {base::TopicId()}, .with_notes = true});
+    reports = co_await local_cluster_.gather({.topics = {base::TopicId()}, .with_notes = true});
     cut = read();
   }
-  const base::Milliseconds64 age(home_.loop().wall_now() - cut.time);
+  const base::Milliseconds64 age(local_cluster_.loop().wall_now() - cut.time);
   co_return cuts::Taken{.cut = std::move(cut), .age = age};
 }
 

@@ -46,7 +46,7 @@ class LinkNode final : public broker::Feature, public cuts::MirroredCuts {
   rt::Task<wire::ReportLinksResponse> report(wire::ReportLinksRequest request);
   rt::Task<wire::VisitSourceResponse> census(broker::RequestContext context, bool with_hidden);
   rt::Task<cuts::Result<cuts::Taken>> stored_cut(std::vector<base::TopicId> topics) override;
-  [[nodiscard]] Home& home() { return home_; }
+  [[nodiscard]] LocalCluster& local_cluster() { return local_cluster_; }
 
  private:
   void make_loops();
@@ -69,15 +69,15 @@ class LinkNode final : public broker::Feature, public cuts::MirroredCuts {
   rt::Task<> abort_abandoned(bool if_failing_back);
   rt::Task<> stop_all();
 
-  Home home_;
-  SourceReads reads_{home_};
+  LocalCluster local_cluster_;
+  SourceReads reads_{local_cluster_};
   std::optional<metadata::Image::Configs> seen_;
   bool following_ = false;
   bool changed_ = false;
   bool in_transitions_ = false;
   bool watching_fillings_ = false;
   bool passing_rules_on_ = false;
-  rt::Signal pause_{home_.loop()};
+  rt::Signal pause_{local_cluster_.loop()};
   std::vector<std::unique_ptr<LoopLinks>> loops_;
   std::vector<std::unique_ptr<LoopPromotions>> promotions_;
   LinkRates rates_;

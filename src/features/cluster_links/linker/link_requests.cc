@@ -15,7 +15,7 @@
 #include "linker/access_export.h"
 #include "linker/commands.h"
 #include "linker/link_node.h"
-#include "linker/past_teller.h"
+#include "linker/rollback_checks.h"
 #include "linker/surveyor.h"
 #include "rt/call.h"
 #include "wire/link_commands.h"
@@ -108,8 +108,9 @@ rt::Task<wire::ManageLinkResponse> manage_and_tell(linker::LinkNode* links, ApiC
     co_return refused;
   }
   const std::string text = link_change_text(request);
-  auto response = co_await with_cluster_right(
-      shard, context, Operation::kAlter, linker::run_command(&links->home(), std::move(request)));
+  auto response =
+      co_await with_cluster_right(shard, context, Operation::kAlter,
+                                  linker::run_command(&links->local_cluster(), std::move(request)));
   if (response.error_code != wire::ErrorCode::kNone || only_looks) co_return response;
   AdminChanges changes;
   if (response.topics.empty()) changes.add(text);
@@ -126,7 +127,7 @@ rt::Task<wire::VisitSourceResponse> admit_visit(linker::LinkNode* links, ApiCont
   if (!request.pasts.empty()) {
     co_return co_await rt::call(
         shard->loop(), shard->broker().loop0(),
-        linker::tell_pasts(&shard->broker(), std::move(context), std::move(request)));
+        linker::serve_rollback_checks(&shard->broker(), std::move(context), std::move(request)));
   }
   if (request.asks_groups) {
     co_return co_await rt::call(shard->loop(), shard->broker().loop0(),
@@ -165,8 +166,9 @@ rt::Task<wire::VisitSourceResponse> admit_visit(linker::LinkNode* links, ApiCont
     }
   }
   BrokerServices& broker = shard->broker();
-  auto response = co_await rt::call(shard->loop(), broker.loop0(),
-                                    linker::receive_visit(&links->home(), std::move(visit)));
+  auto response =
+      co_await rt::call(shard->loop(), broker.loop0(),
+                        linker::receive_visit(&links->local_cluster(), std::move(visit)));
   for (auto& topic : refused) response.topics.push_back(std::move(topic));
   add_survey(*shard, context, request.digests, response);
   co_return response;
@@ -183,8 +185,9 @@ rt::Task<wire::DescribeLinksResponse> handle_describe_links(linker::LinkNode* li
                                                             ApiContext* shard,
                                                             RequestContext context,
                                                             wire::DescribeLinksRequest request) {
-  co_return co_await with_cluster_right(shard, std::move(context), Operation::kDescribe,
-                                        linker::describe_links(&links->home(), std::move(request)));
+  co_return co_await with_cluster_right(
+      shard, std::move(context), Operation::kDescribe,
+      linker::describe_links(&links->local_cluster(), std::move(request)));
 }
 
 rt::Task<wire::ReportLinksResponse> handle_report_links(linker::LinkNode* links, ApiContext* shard,
@@ -206,7 +209,7 @@ rt::Task<wire::ExportUsersResponse> handle_export_users(linker::LinkNode* links,
                                                         wire::ExportUsersRequest request) {
   co_return co_await rt::call(
       shard->loop(), shard->broker().loop0(),
-      linker::export_access(&links->home(), std::move(context), std::move(request)));
+      linker::export_access(&links->local_cluster(), std::move(context), std::move(request)));
 }
 
 // The source may have records that no link has copied, so Read on the copy is not enough.

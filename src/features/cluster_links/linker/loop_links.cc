@@ -8,7 +8,7 @@
 #include "base/endian.h"
 #include "config/lineage_settings.h"
 #include "linker/abort_markers.h"
-#include "linker/home.h"
+#include "linker/local_cluster.h"
 #include "links/checkpoints.h"
 #include "links/merge_history.h"
 #include "links/plan.h"
@@ -45,7 +45,8 @@ void give_note(PullTarget& target, const links::LocalTopic& topic) {
 
 // Where the last term has ended that the peer has written. Empty when there is none.
 links::Offsets mirrored_of(const links::LocalTopic& topic, const links::Peer& peer) {
-  const links::Lineage lineage = links::Lineage::of(topic.id(), topic.stored(), "");
+  const links::PromotionHistory lineage =
+      links::PromotionHistory::of(topic.id(), topic.stored(), "");
   for (std::size_t place = lineage.terms().size() - 1; place-- > 0;) {
     if (lineage.terms()[place].topic_id() != peer.topic_id) continue;
     return lineage.end_of(place).value_or(links::Offsets());
@@ -133,10 +134,11 @@ struct LoopLinks::Wanted {
   Tables tables;
 };
 
-LoopLinks::LoopLinks(broker::ReplicaManager& replicas, Home& home, std::string cluster_id,
-                     std::int64_t fetch_bytes_max, std::size_t window_keys_max)
+LoopLinks::LoopLinks(broker::ReplicaManager& replicas, LocalCluster& local_cluster,
+                     std::string cluster_id, std::int64_t fetch_bytes_max,
+                     std::size_t window_keys_max)
     : replicas_(&replicas),
-      home_(&home),
+      local_cluster_(&local_cluster),
       cluster_id_(std::move(cluster_id)),
       fetch_bytes_max_(fetch_bytes_max),
       window_keys_max_(window_keys_max),
@@ -158,14 +160,14 @@ rt::Task<> LoopLinks::follow(broker::ImagePtr image, LinkRates rates) {
     move_cuts(*image, topic);
     if (const std::string problem = links::unreadable_problem(topic); !problem.empty()) {
       unreadable_.insert(topic.id());
-      if (&loop() == &home_->loop() && !told.contains(topic.id())) {
+      if (&loop() == &local_cluster_->loop() && !told.contains(topic.id())) {
         log_.write(base::LogLevel::kError, "the links of topic {topic} are stopped. {error}",
                    {topic.name(), problem});
       }
       continue;
     }
     if (links::is_in_transition(topic.state())) take_step(topic);
-    if (!links::replica_abroad(*image, topic).empty()) continue;
+    if (!links::residency_violation(*image, topic).empty()) continue;
     if (config::is_copying(topic.state())) want_mirror(wanted, topic);
     if (topic.state() == config::LinkState::kOpen && topic.merged()) want_merges(wanted, topic);
   }
@@ -241,7 +243,7 @@ void LoopLinks::want_merges(Wanted& wanted, const links::LocalTopic& topic) {
       std::vector<links::Checkpoint>& of_peer = checkpoints[peer.link];
       if (of_peer.empty()) of_peer = links::checkpoints_of(topic, peer);
       target.mirrored = links::offset_at(mirrored[peer.link], index_of(target));
-      target.kin = links::kin_of(topic, peer);
+      target.shared_origins = links::shared_origins_of(topic, peer);
       target.checkpoint = of_peer[index_of(target)];
       give_note(target, topic);
       target.peer_cluster_id = peer.cluster_id;
@@ -270,7 +272,7 @@ void LoopLinks::keep_pullers(Wanted& wanted) {
   for (auto& [key, work] : wanted.by_key) {
     std::unique_ptr<Puller>& puller = pullers_[key];
     if (puller == nullptr) {
-      puller = std::make_unique<Puller>(*replicas_, *home_, own_, work.link,
+      puller = std::make_unique<Puller>(*replicas_, *local_cluster_, own_, work.link,
                                         std::get<PullKind>(key), std::get<2>(key));
     }
     puller->limit_fetches(fetch_bytes_max_ / std::ssize(wanted.by_key), large_turns_);

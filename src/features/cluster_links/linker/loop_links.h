@@ -30,7 +30,7 @@ class LoopLinks {
  public:
   // `fetch_bytes_max` is divided among the loop's pullers, and limits the size of their fetches.
   // `window_keys_max` is divided among the loop's version windows.
-  LoopLinks(broker::ReplicaManager& replicas, Home& home, std::string cluster_id,
+  LoopLinks(broker::ReplicaManager& replicas, LocalCluster& local_cluster, std::string cluster_id,
             std::int64_t fetch_bytes_max, std::size_t window_keys_max);
 
   [[nodiscard]] rt::Loop& loop() const { return replicas_->loop(); }
@@ -59,13 +59,13 @@ class LoopLinks {
   struct Wanted;
   // The inputs of a search for a partition's tail, the records that a failover truncates. The
   // result of the search is valid as long as these values stay the same.
-  struct TailTerms {
+  struct TailSearchKey {
     base::LeaderEpoch epoch;
     std::int64_t step = 0;
     base::Offset cut_end;
     base::Offset log_end;
 
-    friend auto operator<=>(const TailTerms&, const TailTerms&) = default;
+    friend auto operator<=>(const TailSearchKey&, const TailSearchKey&) = default;
   };
 
   // Returns the partitions of `topic` that this broker leads on this loop, with their leader
@@ -88,11 +88,11 @@ class LoopLinks {
   void move_cuts(const metadata::Image& image, const links::LocalTopic& topic);
   void tell_tail(const links::LocalTopic& topic, const broker::Partition& partition,
                  links::PartitionReport& told);
-  rt::Task<> find_tail(base::TopicIdPartition id, TailTerms terms);
+  rt::Task<> find_tail(base::TopicIdPartition id, TailSearchKey terms);
 
   broker::ReplicaManager* replicas_;
   // This object belongs to event loop 0.
-  Home* home_;
+  LocalCluster* local_cluster_;
   std::string cluster_id_;
   std::int64_t fetch_bytes_max_;
   // The most oversized fetch responses that this loop reads at once. It is large enough that a few
@@ -100,7 +100,7 @@ class LoopLinks {
   static constexpr std::size_t kLargeResponsesMax = 8;
   rt::Semaphore large_turns_{replicas_->loop(), kLargeResponsesMax};
   std::size_t window_keys_max_;
-  OwnCluster own_;
+  LocalClient own_;
   LeftOutTopics left_out_;
   Tables tables_;
   ReadBack read_back_{*replicas_};
@@ -112,7 +112,7 @@ class LoopLinks {
   broker::PacedLog log_;
   // The result of each search for a tail, as links::Tail::text(). It is nullopt while the search is
   // running, and an empty string if the partition has no tail.
-  std::map<std::pair<base::TopicIdPartition, TailTerms>, std::optional<std::string>> tails_;
+  std::map<std::pair<base::TopicIdPartition, TailSearchKey>, std::optional<std::string>> tails_;
   rt::Mutex finding_{replicas_->loop()};
   // Declared last, because its coroutines use the members above.
   rt::Scope scope_;

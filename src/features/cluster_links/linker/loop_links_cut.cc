@@ -36,7 +36,7 @@ void LoopLinks::tell_tail(const links::LocalTopic& topic, const broker::Partitio
     if (!open.empty()) told.tail = links::Tail::of(told.end, std::move(open)).text();
     return;
   }
-  const TailTerms terms{told.leader_epoch, told.step, log.options().cut_end, log.end_offset()};
+  const TailSearchKey terms{told.leader_epoch, told.step, log.options().cut_end, log.end_offset()};
   if (!log.held_for_cut()) {
     told.tail_beyond = terms.cut_end;
     return;
@@ -49,7 +49,7 @@ void LoopLinks::tell_tail(const links::LocalTopic& topic, const broker::Partitio
   }
 }
 
-rt::Task<> LoopLinks::find_tail(base::TopicIdPartition id, TailTerms terms) {
+rt::Task<> LoopLinks::find_tail(base::TopicIdPartition id, TailSearchKey terms) {
   // One at a time, for the memory of the reads.
   const auto turn = co_await finding_.lock();
   links::TailSearch search(terms.cut_end);

@@ -21,11 +21,12 @@ constexpr int kLooksForPastsMax = 8;
 constexpr int kSourceQuestionsMax = 64;
 constexpr base::Duration kSilenceKept = std::chrono::seconds(1);
 
-rt::Task<std::optional<txn::Past>> look_for_past(Home* home, base::ProducerId producer) {
-  const broker::ImagePtr image = home->broker().image();
+rt::Task<std::optional<txn::Past>> look_for_past(LocalCluster* local_cluster,
+                                                 base::ProducerId producer) {
+  const broker::ImagePtr image = local_cluster->broker().image();
   wire::ReportLinksRequest request;
   request.producer_id = producer;
-  const links::Reports reports = co_await home->gather(std::move(request));
+  const links::Reports reports = co_await local_cluster->gather(std::move(request));
   co_return links::past_in(*image, reports);
 }
 
@@ -36,8 +37,8 @@ bool has_written_moved_topic(const txn::Past& past) {
 
 }  // namespace
 
-LoopPromotions::LoopPromotions(broker::ApiContext& shard, Home& home)
-    : shard_(&shard), home_(&home) {
+LoopPromotions::LoopPromotions(broker::ApiContext& shard, LocalCluster& local_cluster)
+    : shard_(&shard), local_cluster_(&local_cluster) {
   shard.transactions().set_promotions(*this);
 }
 
@@ -72,7 +73,8 @@ rt::Task<std::optional<txn::Past>> LoopPromotions::past_of(base::ProducerId prod
     co_return txn::Past{.complete = false, .mirrors = true, .in_mirrors = true};
   }
   ++looks_;
-  const auto past = co_await rt::call(loop, home_->loop(), look_for_past(home_, producer));
+  const auto past =
+      co_await rt::call(loop, local_cluster_->loop(), look_for_past(local_cluster_, producer));
   --looks_;
   if (pasts_settings_.same_as(image->configs())) pasts_[producer] = past;
   co_return past;
@@ -84,8 +86,8 @@ rt::Task<txn::AtSource> LoopPromotions::ask_source(TransactionQuestion question)
     co_return txn::AtSource{.silent = true};
   }
   ++questions_;
-  txn::AtSource told =
-      co_await rt::call(loop, home_->loop(), ask_about_transaction(home_, std::move(question)));
+  txn::AtSource told = co_await rt::call(
+      loop, local_cluster_->loop(), ask_about_transaction(local_cluster_, std::move(question)));
   --questions_;
   if (told.silent) silent_until_ = loop.now() + kSilenceKept;
   co_return told;
@@ -118,12 +120,12 @@ rt::Task<std::optional<txn::Past>> LoopPromotions::arrive(txn::Producer producer
 bool LoopPromotions::has_slept(const txn::Transaction& known) {
   // An open transaction has to end either way.
   if (known.state == txn::State::kOngoing) return false;
-  const std::optional<links::TimeAway>& away = states_.time_away(*shard_->image());
+  const std::optional<links::RemoteWriterPeriod>& away = states_.time_away(*shard_->image());
   return away && known.last_used() < away->left;
 }
 
 rt::Task<bool> LoopPromotions::has_successor(base::TransactionalId id) {
-  const std::optional<links::TimeAway> away = states_.time_away(*shard_->image());
+  const std::optional<links::RemoteWriterPeriod> away = states_.time_away(*shard_->image());
   if (!away) co_return false;
   TransactionQuestion question{.link = away->link, .id = std::move(id)};
   const txn::AtSource told = co_await ask_source(std::move(question));

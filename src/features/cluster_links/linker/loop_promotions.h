@@ -8,7 +8,7 @@
 #include <set>
 
 #include "coordinator/promotions.h"
-#include "linker/home.h"
+#include "linker/local_cluster.h"
 #include "linker/source_transactions.h"
 #include "linker/writer_states.h"
 
@@ -16,7 +16,7 @@ namespace moldau::linker {
 
 class LoopPromotions final : public broker::Promotions {
  public:
-  LoopPromotions(broker::ApiContext& shard, Home& home);
+  LoopPromotions(broker::ApiContext& shard, LocalCluster& local_cluster);
 
   [[nodiscard]] bool awaits_writer(const txn::Partitions& partitions) override;
   [[nodiscard]] bool has_overtaken(const txn::Transaction& open) override;
@@ -36,7 +36,7 @@ class LoopPromotions final : public broker::Promotions {
   rt::Task<txn::AtSource> ask_source(TransactionQuestion question);
 
   broker::ApiContext* shard_;
-  Home* home_;
+  LocalCluster* local_cluster_;
   WriterStates states_;
   // A short-lived cache of past_of(). A producer sends several requests in a row, and each lookup
   // queries all brokers.

@@ -33,8 +33,8 @@ constexpr int kCountReadsMax = 64;
 constexpr const char* kLogChanged = "Its log here has changed while it was read.";
 
 // How far the log has the records of that origin, since it last rejoined.
-links::Mark imported_of(const storage::Log& log, base::ProducerId origin,
-                        const links::CopyNote& note) {
+links::BatchFingerprint imported_of(const storage::Log& log, base::ProducerId origin,
+                                    const links::CopyNote& note) {
   const logstate::ProducerEntry* entry = log.producers().find(origin);
   if (entry == nullptr || entry->last_batch() == nullptr ||
       entry->last_batch()->last_offset < note.rejoined.own_end ||
@@ -46,7 +46,8 @@ links::Mark imported_of(const storage::Log& log, base::ProducerId origin,
   const std::int64_t span = std::int64_t{batch.offset_delta} + 1;
   // An import that lacks the beginning of its batch may have another time.
   const bool whole = end - span >= note.owed_from;
-  return links::Mark::of_import(end, span, whole ? batch.timestamp : base::kNoTimestamp);
+  return links::BatchFingerprint::of_import(end, span,
+                                            whole ? batch.timestamp : base::kNoTimestamp);
 }
 
 base::Offset end_of_epoch(const storage::Log& log, base::LeaderEpoch epoch) {
@@ -142,7 +143,7 @@ class MergeSink final : public Sink {
     } else {
       // A table's log also has what others have passed on, which says nothing about this peer's
       // log.
-      const links::Mark imported = imported_of(log, pull_->target.peer_origin(), note);
+      const links::BatchFingerprint imported = imported_of(log, pull_->target.peer_origin(), note);
       if (imported.end > pull_->last.end ||
           (imported.end == pull_->last.end && !pull_->last.identifies())) {
         pull_->advance(imported);
@@ -171,11 +172,12 @@ class MergeSink final : public Sink {
         const record::Origin origin = links::origin_of(batch.header(), pull_->target.own_origin);
         return !takes_own_ || origin.end <= partition->log()->log_start_offset();
       });
-      links::Mark last = links::Mark::of(newest);
+      links::BatchFingerprint last = links::BatchFingerprint::of(newest);
       if (context_->kind == PullKind::kUnion) {
         // The source sends its imports without records. Their time tells how long a link was away.
         if (record::Origin::of(newest))
-          last.time = links::Mark::of_import(last.end, last.span, newest.max_timestamp).time;
+          last.time =
+              links::BatchFingerprint::of_import(last.end, last.span, newest.max_timestamp).time;
         CO_TRY(co_await import_missing(partition, std::move(batches)));
       } else if (!batches.empty()) {
         CO_TRY(co_await import_winners(std::move(batches)));
@@ -192,7 +194,7 @@ class MergeSink final : public Sink {
   // gap. If that fills the gap, the source's clients have written nothing there.
   rt::Task<Pulled<std::optional<bool>>> can_pass_gap(storage::Log* log,
                                                      const links::Batches* first) override {
-    const links::Shown& shown = pull_->doubt.shown;
+    const links::SourcePartitionInfo& shown = pull_->check.shown;
     base::Offset from = pending_.own_end;
     if (context_->kind != PullKind::kUnion || pending_.last.end != pull_->last.end ||
         pull_->target.dispute.end() > base::Offset(0) ||
@@ -200,7 +202,7 @@ class MergeSink final : public Sink {
       co_return std::nullopt;
     }
     const bool is_all = first->empty() || first->back().header().next_offset() >= shown.end;
-    base::Offset upto = is_all ? pull_->doubt.merged : from;
+    base::Offset upto = is_all ? pull_->check.merged : from;
     for (const record::BatchView& batch : *first) {
       const record::BatchHeader& copy = batch.header();
       if (copy.producer_id != pull_->target.own_origin) continue;
@@ -246,17 +248,17 @@ class MergeSink final : public Sink {
       if (!copied || copied->header().next_offset() != end ||
           record::is_placeholder(copied->header()))
         co_return;
-      links::Mark mark = links::Mark::of(copied->header());
+      links::BatchFingerprint mark = links::BatchFingerprint::of(copied->header());
       mark.epoch = base::kNoLeaderEpoch;
       co_return pull_->advance(mark);
     }
     const auto last = co_await last_import_in(log, pull_->target.peer_origin());
     if (!last) co_return;
-    const links::Mark mark = links::Mark::of_import(*last);
+    const links::BatchFingerprint mark = links::BatchFingerprint::of_import(*last);
     if (mark.end == end) pull_->advance(mark);
   }
 
-  links::ImportTerms terms_for(const broker::Partition& partition) const {
+  links::ImportParameters terms_for(const broker::Partition& partition) const {
     // Far from an overflow, whatever delete.retention.ms says.
     const std::int64_t kept = std::min(partition.config().delete_retention.count(), INT64_MAX / 2);
     return {.peer_origin = pull_->target.peer_origin(),
@@ -279,8 +281,8 @@ class MergeSink final : public Sink {
 
   Pulled<> import_all(broker::Partition& partition, const links::Batches& batches) {
     ASSERT(context_->kind == PullKind::kUnion);
-    const links::ImportTerms terms = terms_for(partition);
-    const links::Mark imported =
+    const links::ImportParameters terms = terms_for(partition);
+    const links::BatchFingerprint imported =
         imported_of(*partition.log(), terms.peer_origin, pull_->target.stored.note);
     auto judged =
         links::take_all(batches, terms, imported.end, context_->replicas->codec_contexts());

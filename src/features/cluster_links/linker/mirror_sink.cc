@@ -59,7 +59,7 @@ class MirrorSink final : public Sink {
     storage::Log* log = partition->log();
     const base::Offset end = log->end_offset();
     compacted_upto_ = log->compaction_marks().compacted_upto;
-    links::Mark last{.end = std::max(end, pull_->target.from)};
+    links::BatchFingerprint last{.end = std::max(end, pull_->target.from)};
     if (end > log->log_start_offset()) {
       if (base::planted(base::PlantedBug::kMirrorSkipsBatch)) {
         pull_->advance({.end = end + 1});
@@ -69,7 +69,8 @@ class MirrorSink final : public Sink {
       if (!read) co_return try_again(read.error().message);
       if (pull_->writable() != partition || log->end_offset() != end) co_return try_again();
       const auto batch = record::BatchView::parse(read->batches.flatten());
-      if (batch && batch->header().next_offset() == end) last = links::Mark::of(batch->header());
+      if (batch && batch->header().next_offset() == end)
+        last = links::BatchFingerprint::of(batch->header());
     }
     const links::CopyNote& note = pull_->target.stored.note;
     if (!last.identifies() && note.last.end == last.end) last = note.last;
@@ -91,8 +92,8 @@ class MirrorSink final : public Sink {
 
   rt::Task<Pulled<std::optional<bool>>> can_pass_gap(storage::Log* /*log*/,
                                                      const links::Batches* /*first*/) override {
-    if (pull_->doubt.processed < base::Offset(0)) co_return std::nullopt;
-    has_passed_purge_ = pull_->doubt.processed >= pull_->doubt.shown.start;
+    if (pull_->check.processed < base::Offset(0)) co_return std::nullopt;
+    has_passed_purge_ = pull_->check.processed >= pull_->check.shown.start;
     co_return std::optional(has_passed_purge_);
   }
 
@@ -293,7 +294,7 @@ class MirrorSink final : public Sink {
         end == partition->log()->log_start_offset() && pull_->intended().skips.empty();
     if (pull_->cursor > end && (end == base::Offset(0) || is_emptied) && !has_passed_purge_)
       new_start_ = pull_->cursor;
-    if (!batches.empty()) pull_->advance(links::Mark::of(batches.back().header()));
+    if (!batches.empty()) pull_->advance(links::BatchFingerprint::of(batches.back().header()));
     return {};
   }
 

@@ -155,22 +155,22 @@ rt::Task<client::ClientResult<SourceSight>> see_source(client::Cluster* source, 
   co_return sight;
 }
 
-rt::Task<Planned<SourceSight>> visit_for_a_look(Home* home, links::LinkSpec link,
+rt::Task<Planned<SourceSight>> visit_for_a_look(LocalCluster* local_cluster, links::LinkSpec link,
                                                 const Mirrors* mirrors) {
   if (link.paused()) {
     co_return refuse_command("The link is paused. Resume it first: moldau link resume " +
                              link.name);
   }
   wire::VisitSourceRequest visit;
-  visit.cluster_id = home->broker().cluster_id();
+  visit.cluster_id = local_cluster->broker().cluster_id();
   for (const links::LocalTopic& topic : *mirrors) {
     if (topic.state() != config::LinkState::kMirror) continue;
     visit.topics.emplace_back().name = topic.topic().name;
     visit.topics.back().topic_id = topic.source_id();
   }
-  auto options = co_await home->options_for(link);
+  auto options = co_await local_cluster->options_for(link);
   if (!options) co_return refuse_command(options.error());
-  BriefSource source(home->loop(), std::move(*options), kProbeTimeMax);
+  ShortLivedClient source(local_cluster->loop(), std::move(*options), kProbeTimeMax);
   auto sight = co_await see_source(source.get(), std::string(link.get(wire::link_setting::kTopics)),
                                    std::move(visit));
   co_await source.close();
@@ -195,9 +195,9 @@ rt::Task<client::ClientResult<config::Values>> see_copies(client::Cluster* sourc
   for (const auto& [name, topic] : seen.topics) {
     const auto own = links::LocalTopic::find(*image, name.view());
     if (!own || orders.size() == kFollowedCopiesMax) continue;
-    const auto order =
-        links::order_to_follow(links::Lineage::of(own->id(), own->stored(), ""),
-                               links::Lineage::of(topic.id, links::read_state(topic.linked), ""));
+    const auto order = links::order_to_follow(
+        links::PromotionHistory::of(own->id(), own->stored(), ""),
+        links::PromotionHistory::of(topic.id, links::read_state(topic.linked), ""));
     if (order) orders.emplace(*order, name.value());
   }
   co_return orders;
@@ -217,17 +217,18 @@ bool is_checked(const links::Reports& reports, const links::LinkSpec& link,
 
 // The manager copies all that it can, and so learns what this cluster refuses. The leaders read
 // their logs.
-rt::Task<links::Reports> check_here(Home* home, const links::LinkSpec* link,
+rt::Task<links::Reports> check_here(LocalCluster* local_cluster, const links::LinkSpec* link,
                                     const Mirrors* mirrors) {
   wire::ReportLinksRequest asked;
   asked.with_notes = true;
   asked.checked_link = link->name;
   for (const links::LocalTopic& topic : *mirrors) asked.checked_topics.push_back(topic.id());
-  rt::Loop& loop = home->loop();
+  rt::Loop& loop = local_cluster->loop();
   for (const base::Instant began = loop.now();;) {
-    links::Reports reports = co_await home->gather(asked);
+    links::Reports reports = co_await local_cluster->gather(asked);
     const base::Duration age = loop.now() - began;
-    if (is_checked(reports, *link, *mirrors) || age >= kCheckTimeMax || !home->broker().serving())
+    if (is_checked(reports, *link, *mirrors) || age >= kCheckTimeMax ||
+        !local_cluster->broker().serving())
       co_return reports;
     co_await rt::sleep_for(loop, std::max(kCheckLookMin, age / 8));
     asked.check_age_ms =
@@ -293,30 +294,31 @@ std::string SwitchoverFindings::refusal() const {
   return obstacles.size() < topics.size() ? text + " To go without them, use --topic." : text;
 }
 
-rt::Task<config::Values> look_for_copies(Home* home, const links::LinkSpec* link,
+rt::Task<config::Values> look_for_copies(LocalCluster* local_cluster, const links::LinkSpec* link,
                                          client::ClusterOptions options) {
-  const broker::ImagePtr image = home->broker().image();
+  const broker::ImagePtr image = local_cluster->broker().image();
   const std::string pattern(link->get(wire::link_setting::kTopics));
   std::vector<std::string_view> names;
   for (const auto& [id, topic] : image->topics()) {
     if (!topic->name.view().starts_with("__")) names.push_back(topic->name.view());
   }
-  const std::vector<bool> chosen = co_await chosen_by(&home->loop(), pattern, std::move(names));
+  const std::vector<bool> chosen =
+      co_await chosen_by(&local_cluster->loop(), pattern, std::move(names));
   if (link->merges() || std::ranges::count(chosen, true) == 0) co_return config::Values();
   options.channel.connect_timeout = kCopiesLookTimeMax;
-  BriefSource source(home->loop(), std::move(options), kCopiesLookTimeMax);
+  ShortLivedClient source(local_cluster->loop(), std::move(options), kCopiesLookTimeMax);
   auto orders = co_await see_copies(source.get(), image.get(), pattern,
-                                    {.cluster_id = home->broker().cluster_id()});
+                                    {.cluster_id = local_cluster->broker().cluster_id()});
   co_await source.close();
   co_return std::move(orders).value_or(config::Values());
 }
 
 rt::Task<Planned<SwitchoverFindings>> look_before_switchover(
-    Home* home, const wire::ManageLinkRequest* request) {
-  const broker::ImagePtr image = home->broker().image();
+    LocalCluster* local_cluster, const wire::ManageLinkRequest* request) {
+  const broker::ImagePtr image = local_cluster->broker().image();
   const links::LinkSpec link = CO_TRY(existing_link(*image, request->name));
   const Mirrors mirrors = CO_TRY(mirrors_for(*image, request->name, request->topics));
-  SwitchoverFindings findings{.id = base::Uuid::random(home->loop().rng()).to_string()};
+  SwitchoverFindings findings{.id = base::Uuid::random(local_cluster->loop().rng()).to_string()};
   bool fences = false;
   for (const links::LocalTopic& topic : mirrors) {
     findings.topics.push_back(topic.topic().name);
@@ -324,11 +326,11 @@ rt::Task<Planned<SwitchoverFindings>> look_before_switchover(
     // The topics of one command go together, so the new ones join those that drain already.
     if (topic.state() == config::LinkState::kDraining) findings.id = links::switchover_of(topic);
   }
-  auto sight = co_await visit_for_a_look(home, link, &mirrors);
+  auto sight = co_await visit_for_a_look(local_cluster, link, &mirrors);
   const bool checks = request->command == std::to_underlying(wire::LinkCommand::kCheckSwitchover);
   if (!sight && (fences || checks)) co_return std::unexpected(std::move(sight.error()));
   if (!sight) co_return findings;
-  const links::Reports reports = co_await check_here(home, &link, &mirrors);
+  const links::Reports reports = co_await check_here(local_cluster, &link, &mirrors);
   for (const links::LocalTopic& topic : mirrors) {
     const auto leaders = reports.all_of(topic);
     if (!leaders.empty() && std::ranges::all_of(leaders, &links::PartitionReport::read_back)) {
@@ -339,7 +341,7 @@ rt::Task<Planned<SwitchoverFindings>> look_before_switchover(
   findings.looked = true;
   findings.obstacles = links::switchover_obstacles(
       mirrors, told, reports.note_of(link.name, link.get(links::kLinkIdSetting)), sight->source,
-      home->broker().cluster_id());
+      local_cluster->broker().cluster_id());
   if (request->topics.empty()) {
     findings.left_out = links::topics_left_out(mirrors, told, sight->source);
   }

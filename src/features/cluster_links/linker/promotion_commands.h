@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "linker/home.h"
 #include "linker/intent.h"
+#include "linker/local_cluster.h"
 #include "links/switchover_check.h"
 #include "wire/manage_link_request.h"
 
@@ -40,12 +40,12 @@ struct SwitchoverFindings {
 // Checks the source cluster and this cluster for anything that would keep a switchover from
 // completing.
 rt::Task<Planned<SwitchoverFindings>> look_before_switchover(
-    Home* home, const wire::ManageLinkRequest* request);
+    LocalCluster* local_cluster, const wire::ManageLinkRequest* request);
 
 // Looks in the source of a new link for promoted copies of this cluster's topics. Returns the link
 // settings that order those topics to become mirrors of the copies (links/succession.h). Returns no
 // settings if the source does not respond.
-rt::Task<config::Values> look_for_copies(Home* home, const links::LinkSpec* link,
+rt::Task<config::Values> look_for_copies(LocalCluster* local_cluster, const links::LinkSpec* link,
                                          client::ClusterOptions options);
 
 // Returns the metadata changes that begin or cancel a promotion. `findings` is used only for a

@@ -31,7 +31,7 @@ Pulled<> Pull::append(broker::Partition& partition, std::vector<record::StoredBa
                    (outcome.message.empty() ? wire::to_string(outcome.error) : outcome.message));
 }
 
-void Pull::advance(const links::Mark& to) {
+void Pull::advance(const links::BatchFingerprint& to) {
   last = to;
   cursor = to.end;
 }

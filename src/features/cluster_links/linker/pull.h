@@ -73,7 +73,7 @@ struct PullTarget {
   base::Offset mirrored{0};
   // For a merged topic, the origins (ids of a topic in a cluster) whose batches the source should
   // have at the offsets at which they were first written.
-  std::vector<base::ProducerId> kin;
+  std::vector<base::ProducerId> shared_origins;
   // The partition's copy note as stored in the metadata: where copying began, the source's leader
   // epochs, skipped ranges, and any stop.
   links::StoredNote stored;
@@ -103,7 +103,7 @@ struct PullTarget {
 struct PullContext {
   broker::ReplicaManager* replicas;
   rt::Loop* loop;
-  OwnCluster* own;
+  LocalClient* own;
   links::LinkSpec link;
   PullKind kind;
   broker::PacedLog log;
@@ -117,10 +117,10 @@ struct PullContext {
 
 // Says why copying a partition cannot continue. If only `problem` is set, or nothing at all, the
 // puller retries after a short backoff.
-struct Setback {
-  Setback(std::string why = {}, bool lasts = false) : problem(std::move(why)), halts(lasts) {}
-  Setback(const links::Stop& found) : stop(found) {}
-  Setback(const record::BatchHeader& first) : doubted(first) {}
+struct PullError {
+  PullError(std::string why = {}, bool lasts = false) : problem(std::move(why)), halts(lasts) {}
+  PullError(const links::Stop& found) : stop(found) {}
+  PullError(const record::BatchHeader& first) : suspect_batch(first) {}
 
   std::string problem;
   // True if `problem` will not go away by itself. The partition is then reported as stopped.
@@ -128,18 +128,18 @@ struct Setback {
   // Set if continuing would make the copy wrong. The stop is stored in the partition's note.
   std::optional<links::Stop> stop;
   // A batch from the source that may belong to a diverged log. It starts a PendingCheck.
-  std::optional<record::BatchHeader> doubted;
+  std::optional<record::BatchHeader> suspect_batch;
 };
 template <class T = void>
-using Pulled = std::expected<T, Setback>;
+using Pulled = std::expected<T, PullError>;
 
 // Returns an error after which the puller soon retries.
 [[nodiscard]] inline auto try_again(std::string why = {}) {
-  return std::unexpected(Setback(std::move(why)));
+  return std::unexpected(PullError(std::move(why)));
 }
 // Returns an error that will not go away by itself, so that the partition is reported as stopped.
 [[nodiscard]] inline auto halted(std::string why) {
-  return std::unexpected(Setback(std::move(why), true));
+  return std::unexpected(PullError(std::move(why), true));
 }
 
 using FetchedData = wire::FetchResponse::PartitionData;
@@ -166,11 +166,11 @@ class Sink {
 // What the puller has learned from the source about a partition whose first fetch did not prove
 // that the source still has the last copied batch. The puller decides from this whether to resume
 // or stop.
-struct Doubt {
+struct PendingCheck {
   // The source's leader that responded to that fetch.
   base::BrokerId leader{-1};
   // The first fetched batch, and the source's log start, log end and epoch end offsets.
-  links::Shown shown;
+  links::SourcePartitionInfo shown;
   // True once the batches that survived compaction at the source were found not to contradict the
   // mirror.
   bool compared = false;
@@ -192,7 +192,7 @@ struct Doubt {
 // The source's response to the question whether its metadata was rolled back, for example by a
 // restore. It is requested on the same connection as the fetch that must show the last copied
 // batch.
-struct ToldPast {
+struct RollbackCheck {
   // The stored position in the source's metadata log, with its leader epoch, that the link asked
   // about.
   links::EpochWitness asked;
@@ -211,7 +211,7 @@ struct Pull {
   [[nodiscard]] Pulled<> append(broker::Partition& partition,
                                 std::vector<record::StoredBatch> batches);
   // Records that the source is copied up to the batch `to`, and moves `cursor` to its end.
-  void advance(const links::Mark& to);
+  void advance(const links::BatchFingerprint& to);
   // Starts a new proof by moving `cursor` back into the last copied batch, if that batch is known.
   void begin_proof();
   // Returns whether a merge would resume at a bare offset, with no known batch to compare there. An
@@ -261,15 +261,15 @@ struct Pull {
   // divergence.
   base::LeaderEpoch fetched_epoch{-1};
   // Identifies the last batch that was copied from the source.
-  links::Mark last;
+  links::BatchFingerprint last;
   // True until the source has shown that it still has `last`.
   bool proving = true;
   // The connection on which the proof was made. A new connection needs a new proof.
   std::weak_ptr<client::Channel> channel;
-  std::optional<ToldPast> past;
+  std::optional<RollbackCheck> past;
   // True while a PendingCheck is being resolved. The partition is left out of fetches meanwhile.
-  bool doubted = false;
-  Doubt doubt;
+  bool check_pending = false;
+  PendingCheck check;
   // The number of failed attempts to learn why the source has deleted records.
   int gap_failures = 0;
   // The note that should replace the stored one; unset if no change is needed.

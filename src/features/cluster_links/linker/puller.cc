@@ -7,7 +7,7 @@
 
 #include "base/result.h"
 #include "linker/awaited_positions.h"
-#include "linker/home.h"
+#include "linker/local_cluster.h"
 #include "linker/source_start.h"
 #include "rt/call.h"
 #include "rt/sleep.h"
@@ -36,8 +36,8 @@ void tell_waiting_consumers(const broker::Partition* partition, base::Instant ca
 
 }  // namespace
 
-Puller::Puller(broker::ReplicaManager& replicas, Home& home, OwnCluster& own, links::LinkSpec link,
-               PullKind kind, std::string region)
+Puller::Puller(broker::ReplicaManager& replicas, LocalCluster& local_cluster, LocalClient& own,
+               links::LinkSpec link, PullKind kind, std::string region)
     : context_{.replicas = &replicas,
                .loop = &replicas.loop(),
                .own = &own,
@@ -45,7 +45,7 @@ Puller::Puller(broker::ReplicaManager& replicas, Home& home, OwnCluster& own, li
                .kind = kind,
                .log = broker::PacedLog(replicas.loop(), "link", kPullLinesMax)},
       loop_(&replicas.loop()),
-      home_(&home),
+      local_cluster_(&local_cluster),
       region_(std::move(region)),
       scope_(*loop_) {
   context_.store_notes = [this] {
@@ -125,7 +125,7 @@ rt::Task<> Puller::run() {
     changed_ = false;
     std::vector<PullRef> fresh;
     for (const auto& [id, pull] : pulls_) {
-      if (!pull->prepared && !pull->doubted && pull->retry_at <= loop_->now())
+      if (!pull->prepared && !pull->check_pending && pull->retry_at <= loop_->now())
         fresh.push_back(pull);
     }
     for (const PullRef& pull : fresh) goes_on(*pull, co_await prepare(pull));
@@ -136,7 +136,7 @@ rt::Task<> Puller::run() {
       if (context_.kind == PullKind::kMirror && !scope_.stop_requested()) pull->note_last_batch();
       const bool waits =
           !pull->prepared || (pull->leader == base::kNoBroker && !context_.link.paused());
-      if (waits && !pull->doubted) next = std::min(next, pull->retry_at);
+      if (waits && !pull->check_pending) next = std::min(next, pull->retry_at);
     }
     if (changed_) continue;
     co_await pause_.wait(next, scope_.token());
@@ -183,7 +183,7 @@ rt::Task<> Puller::find_leaders() {
   std::vector<PullRef> lost;
   std::set<base::TopicName> names;
   for (const auto& [id, pull] : pulls_) {
-    if (!pull->prepared || pull->leader != base::kNoBroker || pull->doubted ||
+    if (!pull->prepared || pull->leader != base::kNoBroker || pull->check_pending ||
         pull->retry_at > loop_->now()) {
       continue;
     }
@@ -234,7 +234,7 @@ void Puller::join_lane(Pull& pull, base::BrokerId leader) {
 rt::Task<> Puller::take(PullRef pull, FetchedData data) {
   if (pull->dropped || context_.link.paused() || scope_.stop_requested()) co_return;
   if (data.error_code == wire::ErrorCode::kOffsetOutOfRange) {
-    co_return pull->proving ? doubt(*pull, std::nullopt) : retry(*pull);
+    co_return pull->proving ? begin_check(*pull, std::nullopt) : retry(*pull);
   }
   if (data.error_code != wire::ErrorCode::kNone) co_return take_error(*pull, data.error_code);
   if (data.diverging_epoch.end_offset != base::kNoOffset) co_return retry(*pull);
@@ -319,9 +319,10 @@ rt::Task<> Puller::store_notes() {
     }
     if (changes.empty()) break;
     // A note stays wanted until the metadata has it, or has another.
-    const std::vector<Home::Result> results =
-        co_await rt::call(*loop_, home_->loop(), home_->store(std::move(changes)));
-    if (std::ranges::count(results, wire::ErrorCode::kNone, &Home::Result::error_code) > 0) {
+    const std::vector<LocalCluster::Result> results = co_await rt::call(
+        *loop_, local_cluster_->loop(), local_cluster_->store(std::move(changes)));
+    if (std::ranges::count(results, wire::ErrorCode::kNone, &LocalCluster::Result::error_code) >
+        0) {
       pauses.reset();
     }
   }
@@ -330,15 +331,15 @@ rt::Task<> Puller::store_notes() {
 
 bool Puller::goes_on(Pull& pull, Pulled<> outcome) {
   if (outcome) return true;
-  Setback& setback = outcome.error();
-  if (setback.stop) {
-    stop_at(pull, *setback.stop);
-  } else if (setback.doubted) {
-    doubt(pull, setback.doubted);
-  } else if (setback.halts) {
-    halt(pull, std::move(setback.problem));
+  PullError& error = outcome.error();
+  if (error.stop) {
+    stop_at(pull, *error.stop);
+  } else if (error.suspect_batch) {
+    begin_check(pull, error.suspect_batch);
+  } else if (error.halts) {
+    halt(pull, std::move(error.problem));
   } else {
-    retry(pull, std::move(setback.problem));
+    retry(pull, std::move(error.problem));
   }
   return false;
 }

@@ -15,14 +15,14 @@
 
 namespace moldau::linker {
 
-class Home;
+class LocalCluster;
 
 class Puller {
  public:
   // If `link` has no settings, the puller copies from this cluster itself, to save diverged
   // records.
-  Puller(broker::ReplicaManager& replicas, Home& home, OwnCluster& own, links::LinkSpec link,
-         PullKind kind, std::string region);
+  Puller(broker::ReplicaManager& replicas, LocalCluster& local_cluster, LocalClient& own,
+         links::LinkSpec link, PullKind kind, std::string region);
 
   // Replaces the link's settings and the set of partitions to copy. `link` must have the same
   // connection() as before.
@@ -74,11 +74,12 @@ class Puller {
   // puller_proof.cc
   // Runs before each fetch, and asks the source whether its metadata was rolled back. It sends
   // nothing once all partitions have a RollbackCheck. Returns an error message or an empty string.
-  rt::Task<std::string> ask_pasts(client::Channel* channel, const std::vector<PullRef>* pulls);
+  rt::Task<std::string> check_rollbacks(client::Channel* channel,
+                                        const std::vector<PullRef>* pulls);
   // Checks that `batches` begins with the last copied batch. On success it returns true and leaves
   // only new batches in `batches`. Returns false if the partition must not continue yet.
   [[nodiscard]] bool take_proof(Pull& pull, links::Batches& batches);
-  void doubt(Pull& pull, std::optional<record::BatchHeader> batch);
+  void begin_check(Pull& pull, std::optional<record::BatchHeader> batch);
   rt::Task<> examine();
   rt::Task<bool> settle(PullRef pull);
 
@@ -95,7 +96,7 @@ class Puller {
   PullContext context_;
   rt::Loop* loop_;
   // This object belongs to event loop 0.
-  Home* home_;
+  LocalCluster* local_cluster_;
   std::int64_t fetch_bytes_max_ = INT64_MAX;
   rt::Semaphore* large_turns_ = nullptr;
   std::string region_;

@@ -103,7 +103,7 @@ rt::Task<> Puller::fetch(base::BrokerId leader, std::vector<PullRef> pulls) {
     pull->channel = *channel;
     pull->begin_proof();
   }
-  const std::string untold = co_await ask_pasts(channel->get(), &pulls);
+  const std::string untold = co_await check_rollbacks(channel->get(), &pulls);
   if (!untold.empty()) co_return retry_all(untold);
   const bool has_ids = std::ranges::none_of(
       pulls, [](const PullRef& pull) { return pull->target.source_id.is_zero(); });

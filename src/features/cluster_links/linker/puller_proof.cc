@@ -6,9 +6,9 @@
 
 #include "base/result.h"
 #include "linker/epoch_ends.h"
-#include "linker/home.h"
-#include "linker/past_teller.h"
+#include "linker/local_cluster.h"
 #include "linker/puller.h"
+#include "linker/rollback_checks.h"
 #include "linker/source_start.h"
 #include "links/resuming.h"
 #include "record/divergence.h"
@@ -81,7 +81,7 @@ rt::Task<> ask_about(client::Cluster* source, const std::vector<PullRef>* pulls)
     const bool told = pull->last.epoch == base::kNoLeaderEpoch || epoch_end != epoch_ends.end();
     // All that is shown has to come from the leader that has responded to the fetch.
     if (info == nullptr || info->leader_epoch != pull->leader_epoch || !told) continue;
-    links::Shown& shown = pull->doubt.shown;
+    links::SourcePartitionInfo& shown = pull->check.shown;
     shown.start = offset_of(starts, pull->target);
     shown.end = offset_of(ends, pull->target);
     shown.leader_epoch = info->leader_epoch;
@@ -122,19 +122,19 @@ struct SearchTerms {
 };
 
 struct Divergence {
-  std::optional<links::Mark> common;  // the newest batch that both logs have
+  std::optional<links::BatchFingerprint> common;  // the newest batch that both logs have
   bool differs = false;               // the source has other records in the place of a later one
   bool lost = false;                  // and had sent that one itself, to a merge
   base::Offset other_end{INT64_MAX};  // of the first batch that differs, be it only a marker
 };
 
 record::Match hold_against(const Pull& pull, const record::BatchHeader& own,
-                           const links::Mark& mark, const record::BatchHeader& there,
+                           const links::BatchFingerprint& mark, const record::BatchHeader& there,
                            const SearchTerms& terms, Divergence& found) {
   const Continuity judged = links::judge_continuity(mark, {.batch = there});
   if (judged == Continuity::kSameBatch ||
       (judged == Continuity::kUntested && terms.trusts_thinned)) {
-    found.common = links::Mark::of(there);
+    found.common = links::BatchFingerprint::of(there);
     return record::Match::kSame;
   }
   if (judged != Continuity::kLost) return record::Match::kUnknown;
@@ -163,10 +163,10 @@ rt::Task<Pulled<Divergence>> find_divergence(client::Cluster* source, PullRef pu
         co_await own_batch_in(log, *at, search.upto(), terms.origins, pull->target.own_origin));
     // A placeholder for damage that the read has met would look like another history.
     if (pull->writable() == nullptr) break;
-    links::Mark mark;
+    links::BatchFingerprint mark;
     if (own)
-      mark = !mirrors && record::Origin::of(*own) ? links::Mark::of_import(*own)
-                                                  : links::Mark::of(*own);
+      mark = !mirrors && record::Origin::of(*own) ? links::BatchFingerprint::of_import(*own)
+                                                  : links::BatchFingerprint::of(*own);
     mark.epoch = base::kNoLeaderEpoch;
     const base::Offset first = std::max(mark.end - mark.span, terms.from);
     if (!own || first >= terms.upto) {
@@ -186,7 +186,7 @@ rt::Task<Pulled<Divergence>> find_divergence(client::Cluster* source, PullRef pu
 
 // Yields the stop, or why the search has failed.
 rt::Task<Pulled<>> stop_for_loss(client::Cluster* source, PullRef pull, storage::Log* log) {
-  links::Shown shown = pull->doubt.shown;
+  links::SourcePartitionInfo shown = pull->check.shown;
   const base::Offset own_end = log->end_offset();
   SearchTerms terms{.from = shown.start, .upto = shown.end, .trusts_thinned = false};
   if (pull->context->kind != PullKind::kMirror) terms.origins = {pull->target.peer_origin()};
@@ -201,7 +201,7 @@ rt::Task<Pulled<>> stop_for_loss(client::Cluster* source, PullRef pull, storage:
     co_await rt::sleep_for(loop, kCommitLook);
   }
   if (pull->writable() == nullptr || log->high_watermark() < own_end) co_return try_again(looks);
-  links::Shown of_log = shown;
+  links::SourcePartitionInfo of_log = shown;
   of_log.past = links::SourcePast::kKept;
   // Another batch within the epoch: a restore has repeated it, so its end tells nothing.
   if (found->other_end <= shown.epoch_end) shown.epoch_end = base::kNoOffset;
@@ -229,8 +229,8 @@ void go_back_to_common(Pull& pull, const storage::Log& log, base::Offset start,
   pull.presumed = pull.last.end;
   // Without a common batch it would take again what retention has removed here.
   const bool has_all = log.log_start_offset() == base::Offset(0);
-  pull.advance(
-      found.common.value_or(links::Mark{.end = has_all || found.differs ? start : pull.presumed}));
+  pull.advance(found.common.value_or(
+      links::BatchFingerprint{.end = has_all || found.differs ? start : pull.presumed}));
   pull.begin_proof();
   if (!found.differs) return;
   pull.context->log.write(
@@ -243,11 +243,11 @@ void go_back_to_common(Pull& pull, const storage::Log& log, base::Offset start,
 links::ResumeStep step_for(const Pull& pull) {
   const bool mirrors = pull.context->kind == PullKind::kMirror && !pull.context->is_local();
   return links::next_step({.last = pull.last,
-                           .shown = pull.doubt.shown,
+                           .shown = pull.check.shown,
                            .owed_from = pull.target.stored.note.owed_from,
                            .stop = pull.target.stored.note.stop,
                            .presumes = pull.presumes(),
-                           .uncompared = mirrors && !pull.doubt.compared && !pull.intended().stop});
+                           .uncompared = mirrors && !pull.check.compared && !pull.intended().stop});
 }
 
 // Succeeds when the partition may fetch again.
@@ -261,8 +261,8 @@ rt::Task<Pulled<>> resume_pull(client::Cluster* source, PullRef pull) {
     co_return try_again("The source has yet to show that it still has what was copied.");
   if (step == kStayStopped && note.stop) co_return std::unexpected(*note.stop);
   if (step == kFetch) {
-    CO_TRY(pull->go_on(links::judge_continuity(pull->last, pull->doubt.shown)));
-    pull->source_start = pull->doubt.shown.start;
+    CO_TRY(pull->go_on(links::judge_continuity(pull->last, pull->check.shown)));
+    pull->source_start = pull->check.shown.start;
     pull->context->loop->mark("continuity shown without the last batch");
     co_return {};
   }
@@ -270,14 +270,14 @@ rt::Task<Pulled<>> resume_pull(client::Cluster* source, PullRef pull) {
   storage::Log* log = partition->log();
   if (step == kJudgeGap) co_return std::unexpected(co_await meet_gap(source, pull, log));
   if (step == kFindLoss) co_return co_await stop_for_loss(source, pull, log);
-  const SearchTerms terms{.from = std::max(pull->doubt.shown.start, note.owed_from),
+  const SearchTerms terms{.from = std::max(pull->check.shown.start, note.owed_from),
                           .upto = pull->last.end,
-                          .origins = pull->target.kin};
+                          .origins = pull->target.shared_origins};
   const Divergence found = CO_TRY(co_await find_divergence(source, pull, log, terms));
   if (pull->last.end != terms.upto) co_return try_again();
   if (step == kCompareRemains ? found.differs : found.lost)
     co_return co_await stop_for_loss(source, pull, log);
-  pull->doubt.compared = true;
+  pull->check.compared = true;
   if (step == kCompareRemains) co_return co_await resume_pull(source, pull);
   go_back_to_common(*pull, *log, terms.from, found);
   co_return {};
@@ -287,22 +287,22 @@ rt::Task<Pulled<>> resume_pull(client::Cluster* source, PullRef pull) {
 
 // Only metadata that has gone back behind an election repeats its epoch. So one witness for each
 // copied epoch is enough: a restore to a later time ends that epoch early, which the proof sees.
-rt::Task<std::string> Puller::ask_pasts(client::Channel* channel,
-                                        const std::vector<PullRef>* pulls) {
+rt::Task<std::string> Puller::check_rollbacks(client::Channel* channel,
+                                              const std::vector<PullRef>* pulls) {
   if (context_.is_local()) co_return "";
   std::vector<PullRef> asking;
   for (const PullRef& pull : *pulls) {
-    const std::optional<ToldPast>& past = pull->past;
+    const std::optional<RollbackCheck>& past = pull->past;
     // The broker that responded may not have known of the election yet.
     const bool early = past &&
                        (!past->now.mark.empty() || past->verdict == links::SourcePast::kUnsure) &&
                        past->now.epoch < std::min(pull->last.epoch, pull->leader_epoch);
     if (!past || early) asking.push_back(pull);
   }
-  for (std::size_t first = 0; first < asking.size(); first += kPastsInVisitMax) {
-    std::vector<ToldPast> pasts(std::min(kPastsInVisitMax, asking.size() - first));
+  for (std::size_t first = 0; first < asking.size(); first += kRollbackChecksMax) {
+    std::vector<RollbackCheck> pasts(std::min(kRollbackChecksMax, asking.size() - first));
     wire::VisitSourceRequest request;
-    request.cluster_id = home_->broker().cluster_id();
+    request.cluster_id = local_cluster_->broker().cluster_id();
     for (std::size_t i = 0; i < pasts.size(); ++i) {
       const Pull& pull = *asking[first + i];
       pasts[i].asked = pull.intended().witness;
@@ -329,34 +329,34 @@ rt::Task<std::string> Puller::ask_pasts(client::Channel* channel,
 
 bool Puller::take_proof(Pull& pull, links::Batches& batches) {
   if (pull.presumes()) {
-    doubt(pull, std::nullopt);
+    begin_check(pull, std::nullopt);
     return false;
   }
   if (!pull.last.identifies()) return goes_on(pull, pull.go_on(Continuity::kUntested));
   if (batches.empty()) {
     // Else the response had no room for it.
-    if (pull.source_end < pull.last.end) doubt(pull, std::nullopt);
+    if (pull.source_end < pull.last.end) begin_check(pull, std::nullopt);
     return false;
   }
   const record::BatchHeader first = batches.front().header();
   const Continuity found =
       links::judge_continuity(pull.last, {.batch = first, .past = pull.past_verdict()});
   if (found == Continuity::kUnknown || found == Continuity::kLost) {
-    doubt(pull, first);
+    begin_check(pull, first);
     return false;
   }
   if (!goes_on(pull, pull.go_on(found))) return false;
   loop_->mark(context_.kind == PullKind::kMirror ? "mirror verified" : "merge verified");
-  if (found == Continuity::kSameBatch) pull.last = links::Mark::of(first);
+  if (found == Continuity::kSameBatch) pull.last = links::BatchFingerprint::of(first);
   // A mirror that an older release has copied knows no epoch yet.
   if (context_.kind == PullKind::kMirror && batches.size() == 1) pull.note_epochs(batches);
   if (first.next_offset() == pull.last.end) batches.erase(batches.begin());
   return true;
 }
 
-void Puller::doubt(Pull& pull, std::optional<record::BatchHeader> batch) {
-  pull.doubted = true;
-  pull.doubt = {.leader = std::exchange(pull.leader, base::kNoBroker),
+void Puller::begin_check(Pull& pull, std::optional<record::BatchHeader> batch) {
+  pull.check_pending = true;
+  pull.check = {.leader = std::exchange(pull.leader, base::kNoBroker),
                 .shown = {.batch = batch, .past = pull.past_verdict()}};
   if (!std::exchange(examining_, true)) scope_.spawn(examine());
 }
@@ -364,21 +364,22 @@ void Puller::doubt(Pull& pull, std::optional<record::BatchHeader> batch) {
 rt::Task<> Puller::examine() {
   // The other partitions of the response come first.
   while (co_await rt::sleep_for(*loop_, kPullBackoffMin, scope_.token())) {
-    std::vector<PullRef> doubted;
+    std::vector<PullRef> pending;
     for (const auto& [id, pull] : pulls_) {
-      if (pull->doubted) doubted.push_back(pull);
+      if (pull->check_pending) pending.push_back(pull);
     }
-    if (doubted.empty()) break;
-    co_await ask_about(examiner_.get(), &doubted);
+    if (pending.empty()) break;
+    co_await ask_about(examiner_.get(), &pending);
     std::vector<PullRef> slow;
     std::vector<PullRef> at_gaps;
-    for (const PullRef& pull : doubted) {
+    for (const PullRef& pull : pending) {
       const links::ResumeStep step = step_for(*pull);
       if (step == links::ResumeStep::kJudgeGap) at_gaps.push_back(pull);
       if (step >= links::ResumeStep::kJudgeGap) slow.push_back(pull);
       if (step < links::ResumeStep::kJudgeGap) co_await settle(pull);
     }
-    co_await ask_about_gaps(examiner_.get(), home_->broker().cluster_id(), std::move(at_gaps));
+    co_await ask_about_gaps(examiner_.get(), local_cluster_->broker().cluster_id(),
+                            std::move(at_gaps));
     for (std::size_t first = 0; first < slow.size(); first += kSearchesAtOnceMax) {
       rt::CallAll<bool> searches(*loop_);
       for (std::size_t i = first; i < std::min(first + kSearchesAtOnceMax, slow.size()); ++i) {
@@ -392,9 +393,9 @@ rt::Task<> Puller::examine() {
 
 rt::Task<bool> Puller::settle(PullRef pull) {
   Pulled<> outcome = co_await resume_pull(examiner_.get(), pull);
-  pull->doubted = false;
+  pull->check_pending = false;
   if (pull->dropped || !goes_on(*pull, std::move(outcome))) co_return false;
-  join_lane(*pull, pull->doubt.leader);
+  join_lane(*pull, pull->check.leader);
   co_return true;
 }
 

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "base/result.h"
+#include "linker/complete_listing.h"
 #include "linker/link_pattern.h"
-#include "linker/whole_listing.h"
 #include "rt/call_all.h"
 #include "wire/link_commands.h"
 #include "wire/share_group_describe_request.h"
@@ -104,16 +104,16 @@ rt::Task<client::ClientResult<void>> ShareCopier::read(client::Cluster* source, 
                                                        bool last) {
   GroupListing listing = list_share_groups(source);
   Coordinators listed =
-      CO_TRY(co_await (last ? whole_listing(source, std::move(listing)) : std::move(listing)));
+      CO_TRY(co_await (last ? complete_listing(source, std::move(listing)) : std::move(listing)));
   co_await keep_chosen(&source->loop(), std::move(groups), &listed);
   groups_ = CO_TRY(co_await read_share_groups(source, std::move(listed)));
   co_return {};
 }
 
-rt::Task<CarriedTopics> ShareCopier::copy(Home* home, client::Cluster* source, client::Cluster* own,
-                                          const links::LinkSpec* link,
+rt::Task<CarriedTopics> ShareCopier::copy(LocalCluster* local_cluster, client::Cluster* source,
+                                          client::Cluster* own, const links::LinkSpec* link,
                                           const MirroredTopics* topics) {
-  Pass pass{.home = home, .link = link, .own = own, .topics = topics};
+  Pass pass{.local_cluster = local_cluster, .link = link, .own = own, .topics = topics};
   const bool last = std::ranges::any_of(*topics, [](const auto& one) { return one.second.last; });
   const auto told =
       co_await read(source, std::string(link->get(wire::link_setting::kGroups)), last);
@@ -171,7 +171,7 @@ rt::Task<wire::ErrorCode> ShareCopier::settle(Pass* pass, base::GroupId group,
 
 rt::Task<wire::ErrorCode> ShareCopier::move_group(Pass* pass, base::GroupId group,
                                                   const ShareStarts* wanted, GroupHere here) {
-  const broker::ImagePtr image = pass->home->broker().image();
+  const broker::ImagePtr image = pass->local_cluster->broker().image();
   links::ShareBeginnings noted = links::share_beginnings(*image, *pass->link, group);
   links::ShareBeginnings before = std::exchange(began_[group], {});
   before.insert(noted.begin(), noted.end());
@@ -204,7 +204,7 @@ rt::Task<wire::ErrorCode> ShareCopier::move_group(Pass* pass, base::GroupId grou
   }
   // First, or the next manager could take a start that was copied for the group's own work.
   if (auto change = links::note_share_beginnings(*image, *pass->link, group, noted)) {
-    const auto stored = co_await pass->home->store(std::vector{std::move(*change)});
+    const auto stored = co_await pass->local_cluster->store(std::vector{std::move(*change)});
     if (!news.empty() && stored.front().error_code != wire::ErrorCode::kNone) {
       co_return wire::ErrorCode::kRequestTimedOut;
     }

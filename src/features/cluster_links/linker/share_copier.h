@@ -9,7 +9,7 @@
 
 #include "linker/carried.h"
 #include "linker/group_copier.h"
-#include "linker/home.h"
+#include "linker/local_cluster.h"
 #include "linker/share_offsets.h"
 #include "links/share_ledger.h"
 
@@ -18,14 +18,15 @@ namespace moldau::linker {
 class ShareCopier {
  public:
   // Copies the start offsets once. Returns, for each mirror topic, what could not be copied.
-  rt::Task<CarriedTopics> copy(Home* home, client::Cluster* source, client::Cluster* own,
-                               const links::LinkSpec* link, const MirroredTopics* topics);
+  rt::Task<CarriedTopics> copy(LocalCluster* local_cluster, client::Cluster* source,
+                               client::Cluster* own, const links::LinkSpec* link,
+                               const MirroredTopics* topics);
   // Returns the source's share groups as of the last copy().
   [[nodiscard]] const ShareGroups& groups() const { return groups_; }
 
  private:
   struct Pass {
-    Home* home = nullptr;
+    LocalCluster* local_cluster = nullptr;
     const links::LinkSpec* link = nullptr;
     client::Cluster* own = nullptr;
     const MirroredTopics* topics = nullptr;

@@ -135,7 +135,7 @@ std::optional<client::ClusterOptions> own_options(broker::ReplicaManager& replic
   return options;
 }
 
-client::Cluster* OwnCluster::get() {
+client::Cluster* LocalClient::get() {
   if (closed_) return nullptr;
   if (cluster_ != nullptr) return cluster_.get();
   if (std::optional<client::ClusterOptions> options = own_options(*replicas_)) {
@@ -144,24 +144,25 @@ client::Cluster* OwnCluster::get() {
   return cluster_.get();
 }
 
-rt::Task<> OwnCluster::close() {
+rt::Task<> LocalClient::close() {
   closed_ = true;
   if (cluster_ != nullptr) co_await cluster_->close();
 }
 
-BriefSource::BriefSource(rt::Loop& loop, client::ClusterOptions options, base::Duration time)
+ShortLivedClient::ShortLivedClient(rt::Loop& loop, client::ClusterOptions options,
+                                   base::Duration time)
     : cluster_(loop, std::move(options)), deadline_(loop.now() + time), scope_(loop) {
   scope_.spawn(close_at_deadline());
 }
 
-rt::Task<> BriefSource::close_at_deadline() {
+rt::Task<> ShortLivedClient::close_at_deadline() {
   while (cluster_.loop().now() < deadline_ && !scope_.stop_requested()) {
     co_await rt::sleep_until(cluster_.loop(), deadline_, scope_.token());
   }
   co_await cluster_.close();
 }
 
-rt::Task<> BriefSource::close() { co_await scope_.stop_and_join(); }
+rt::Task<> ShortLivedClient::close() { co_await scope_.stop_and_join(); }
 
 rt::Task<std::int64_t> size_on_disk(client::Cluster* cluster, base::BrokerId broker,
                                     base::TopicPartition id) {

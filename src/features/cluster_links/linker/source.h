@@ -31,9 +31,9 @@ rt::Task<std::expected<client::ClusterOptions, std::string>> source_options(
 [[nodiscard]] std::optional<client::ClusterOptions> own_options(broker::ReplicaManager& replicas);
 
 // Holds a Kafka client for this broker's own cluster, and creates it on first use.
-class OwnCluster {
+class LocalClient {
  public:
-  explicit OwnCluster(broker::ReplicaManager& replicas) : replicas_(&replicas) {}
+  explicit LocalClient(broker::ReplicaManager& replicas) : replicas_(&replicas) {}
 
   // Returns the client. Returns null if this broker is not registered yet, and after close().
   [[nodiscard]] client::Cluster* get();
@@ -47,9 +47,9 @@ class OwnCluster {
 
 // A client of a source cluster for a single command. It closes itself after `time`, which ends all
 // its pending calls.
-class BriefSource {
+class ShortLivedClient {
  public:
-  BriefSource(rt::Loop& loop, client::ClusterOptions options, base::Duration time);
+  ShortLivedClient(rt::Loop& loop, client::ClusterOptions options, base::Duration time);
 
   [[nodiscard]] client::Cluster* get() { return &cluster_; }
   // Moves the deadline to `time` from now. Callers use it to give the next step its own timeout

@@ -35,7 +35,7 @@ std::optional<base::TopicId> copied_id(const links::LocalTopic& topic,
 }  // namespace
 
 rt::Task<wire::ReadSourceResponse> SourceReads::read(wire::ReadSourceRequest request) {
-  const broker::ImagePtr image = home_->broker().image();
+  const broker::ImagePtr image = local_cluster_->broker().image();
   const std::optional<links::LinkSpec> link = links::find_link(*image, request.link);
   if (!link) {
     co_return refused_read(wire::ErrorCode::kResourceNotFound,
@@ -48,14 +48,15 @@ rt::Task<wire::ReadSourceResponse> SourceReads::read(wire::ReadSourceRequest req
   }
   wire::ReadSourceResponse response;
   response.topic_id = topic->id();
-  response.compacted = home_->is_compacted(*topic);
+  response.compacted = local_cluster_->is_compacted(*topic);
   if (const std::optional<links::Peer> peer = topic->peer(link->name); peer && link->merges()) {
     response.merged = true;
-    response.own_origin = links::origin_id(home_->broker().cluster_id(), topic->id());
+    response.own_origin = links::origin_id(local_cluster_->broker().cluster_id(), topic->id());
     response.source_origin = links::origin_id(peer->cluster_id, peer->topic_id);
   }
-  const std::int64_t share =
-      config::limit_for(home_->broker().config().layers, config::MemoryUse::kLinks, INT64_MAX) / 4;
+  const std::int64_t share = config::limit_for(local_cluster_->broker().config().layers,
+                                               config::MemoryUse::kLinks, INT64_MAX) /
+                             4;
   client::PieceWanted wanted{
       .partition = {.topic = request.topic, .partition = request.partition},
       .topic_id = *id,
@@ -83,11 +84,11 @@ rt::Task<client::ClientResult<client::LogPiece>> SourceReads::fetch(links::LinkS
   const rt::Mutex::Guard turn = co_await turn_.lock();
   if (link != link_) co_await close();
   if (source_ == nullptr) {
-    auto options = co_await home_->options_for(link);
+    auto options = co_await local_cluster_->options_for(link);
     if (!options) co_return client::fail(client::ClientErrorKind::kUsage, options.error());
     if (scope_.stop_requested()) co_return std::unexpected(client::Cluster::stopped());
     link_ = std::move(link);
-    source_ = std::make_shared<client::Cluster>(home_->loop(), std::move(*options));
+    source_ = std::make_shared<client::Cluster>(local_cluster_->loop(), std::move(*options));
     if (!std::exchange(watching_, true)) scope_.spawn(close_when_idle());
   }
   const std::shared_ptr<client::Cluster> source = source_;
@@ -96,15 +97,15 @@ rt::Task<client::ClientResult<client::LogPiece>> SourceReads::fetch(links::LinkS
     source->mark_stale(wanted.partition.topic);
   }
   auto piece = co_await client::fetch_piece(source.get(), std::move(wanted));
-  used_at_ = home_->loop().now();
+  used_at_ = local_cluster_->loop().now();
   co_return piece;
 }
 
 rt::Task<> SourceReads::close_when_idle() {
   while (source_ != nullptr &&
-         co_await rt::sleep_for(home_->loop(), kSourceIdleMax, scope_.token())) {
+         co_await rt::sleep_for(local_cluster_->loop(), kSourceIdleMax, scope_.token())) {
     const rt::Mutex::Guard turn = co_await turn_.lock();
-    if (home_->loop().now() - used_at_ >= kSourceIdleMax) co_await close();
+    if (local_cluster_->loop().now() - used_at_ >= kSourceIdleMax) co_await close();
   }
   watching_ = false;
 }

@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "client/log_piece.h"
-#include "linker/home.h"
+#include "linker/local_cluster.h"
 #include "rt/sync.h"
 #include "wire/read_source_request.h"
 #include "wire/read_source_response.h"
@@ -15,7 +15,8 @@ namespace moldau::linker {
 
 class SourceReads {
  public:
-  explicit SourceReads(Home& home) : home_(&home), turn_(home.loop()), scope_(home.loop()) {}
+  explicit SourceReads(LocalCluster& local_cluster)
+      : local_cluster_(&local_cluster), turn_(local_cluster.loop()), scope_(local_cluster.loop()) {}
 
   rt::Task<wire::ReadSourceResponse> read(wire::ReadSourceRequest request);
   rt::Task<> stop();
@@ -26,7 +27,7 @@ class SourceReads {
   rt::Task<> close_when_idle();
   rt::Task<> close();
 
-  Home* home_;
+  LocalCluster* local_cluster_;
   rt::Mutex turn_;
   // The link to whose source `source_` is connected.
   links::LinkSpec link_;

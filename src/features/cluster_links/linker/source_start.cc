@@ -7,7 +7,7 @@
 #include "base/number_text.h"
 #include "base/result.h"
 #include "client/admin.h"
-#include "linker/whole_listing.h"
+#include "linker/complete_listing.h"
 #include "rt/sleep.h"
 #include "wire/describe_configs_request.h"
 #include "wire/describe_configs_response.h"
@@ -30,7 +30,7 @@ constexpr double kUnsampledGrowth = 4;
 bool owes_gap(const Pull& pull) {
   const bool has_begun = pull.intended().owed_from >= base::Offset(0);
   return !pull.context->is_local() && (pull.last.end > base::Offset(0) ||
-                                       (has_begun && pull.doubt.shown.start > pull.doubt.began));
+                                       (has_begun && pull.check.shown.start > pull.check.began));
 }
 
 bool mirrors_repartition(const PullRef& pull) {
@@ -42,7 +42,7 @@ bool mirrors_repartition(const PullRef& pull) {
 rt::Task<client::ClientResult<ReadOffsets>> offsets_of_groups(client::Cluster* cluster,
                                                               std::vector<base::TopicName> topics) {
   GroupListing listing = list_consumer_groups(cluster, nullptr);
-  Coordinators groups = CO_TRY(co_await whole_listing(cluster, std::move(listing)));
+  Coordinators groups = CO_TRY(co_await complete_listing(cluster, std::move(listing)));
   std::erase_if(groups, [&](const auto& group) {
     return !topics.empty() && std::ranges::none_of(topics, [&](const base::TopicName& topic) {
       return links::is_application_of(topic.view(), group.first);
@@ -72,10 +72,10 @@ void take_link_state(Pull& pull, const wire::VisitSourceResponse& told) {
     if (topic.name != pull.target.source_name) continue;
     config::Values settings;
     for (const auto& setting : topic.settings) settings[setting.name] = setting.value;
-    pull.doubt.began = links::offset_at(links::read_state(settings).began, index);
+    pull.check.began = links::offset_at(links::read_state(settings).began, index);
     for (const links::Peer& peer : links::peers_of(settings)) {
       if (peer.topic_id == pull.target.id.topic_id)
-        pull.doubt.merged = links::offset_at(peer.checkpoint, index);
+        pull.check.merged = links::offset_at(peer.checkpoint, index);
     }
   }
 }
@@ -83,7 +83,7 @@ void take_link_state(Pull& pull, const wire::VisitSourceResponse& told) {
 void take_source_retention(Pull& pull, const wire::DescribeConfigsResponse& told) {
   for (const auto& topic : told.results) {
     if (topic.resource_name != pull.target.source_name.view() || topic.configs.empty()) continue;
-    pull.doubt.expiry.source_retention_ms =
+    pull.check.expiry.source_retention_ms =
         base::parse_integer(topic.configs.front().value.value_or("")).value_or(-1);
   }
 }
@@ -104,14 +104,14 @@ bool may_hold(std::int64_t bytes, const links::Batches& first, base::Offset end)
 // `found`: when the link met the gap. A loss does not turn into an expiry while its stop waits.
 rt::Task<Pulled<bool>> is_finished(client::Cluster* source, PullRef pull, storage::Log* log,
                                    base::Timestamp found) {
-  const Doubt& doubt = pull->doubt;
-  if (!doubt.problem.empty()) co_return try_again(doubt.problem);
+  const PendingCheck& check = pull->check;
+  if (!check.problem.empty()) co_return try_again(check.problem);
   links::Batches first;
-  if (doubt.shown.start < doubt.shown.end && doubt.processed < base::Offset(0)) {
+  if (check.shown.start < check.shown.end && check.processed < base::Offset(0)) {
     const bool samples =
         pull->context->kind == PullKind::kUnion || log->options().retention_bytes >= 0;
     const std::int32_t bytes = samples ? kGapSampleBytes : 1;
-    first = CO_TRY(co_await source_batches(source, pull, doubt.shown.start, bytes));
+    first = CO_TRY(co_await source_batches(source, pull, check.shown.start, bytes));
   }
   const std::optional<bool> can_pass = CO_TRY(co_await pull->sink->can_pass_gap(log, &first));
   if (can_pass || !log->options().cleanup_delete) co_return can_pass.value_or(false);
@@ -120,7 +120,7 @@ rt::Task<Pulled<bool>> is_finished(client::Cluster* source, PullRef pull, storag
   const auto own = links::LocalTopic::find(*image, pull->target.source_name.view());
   if (!own || (!own->merged() && !own->stored().mirror.synced)) co_return false;
   const auto age = [found](base::Timestamp time) { return time.value() > 0 ? found - time : -1; };
-  links::ExpiryFacts facts = doubt.expiry;
+  links::ExpiryFacts facts = check.expiry;
   facts.retention_ms = log->options().retention_time.count();
   facts.retention_bytes = log->options().retention_bytes;
   // The last record alone does not tell an outage from a topic that was idle.
@@ -129,9 +129,9 @@ rt::Task<Pulled<bool>> is_finished(client::Cluster* source, PullRef pull, storag
   // An import or a late event may be older than the records before it, which expire first.
   if (!first.empty() && !record::Origin::of(first.front().header()))
     facts.first_age_ms = age(std::max(first.front().header().max_timestamp, pull->last.time));
-  if (facts.retention_bytes >= 0 && may_hold(facts.retention_bytes, first, doubt.shown.end))
+  if (facts.retention_bytes >= 0 && may_hold(facts.retention_bytes, first, check.shown.end))
     facts.source_bytes = co_await size_on_disk(
-        source, doubt.leader, {pull->target.source_name, pull->target.id.partition});
+        source, check.leader, {pull->target.source_name, pull->target.id.partition});
   co_return links::has_expired(facts);
 }
 
@@ -164,35 +164,36 @@ rt::Task<> ask_about_gaps(client::Cluster* source, std::string own_cluster_id,
   if (std::ranges::any_of(pulls, mirrors_repartition))
     offsets = co_await offsets_of_groups(source, std::move(names));
   for (const PullRef& pull : pulls) {
-    Doubt& doubt = pull->doubt;
+    PendingCheck& check = pull->check;
     const auto index = static_cast<std::size_t>(pull->target.id.partition.value());
     // Apache Kafka has no state of links.
     if (states) take_link_state(*pull, *states);
-    if (links::offset_at(ends[pull->target.source_name], index) != doubt.shown.end)
-      doubt.merged = base::Offset(0);
+    if (links::offset_at(ends[pull->target.source_name], index) != check.shown.end)
+      check.merged = base::Offset(0);
     if (settings) take_source_retention(*pull, *settings);
     if (!settings)
-      doubt.problem = "The source does not tell its retention: " + settings.error().message;
+      check.problem = "The source does not tell its retention: " + settings.error().message;
     if (!mirrors_repartition(pull)) continue;
-    if (offsets) doubt.processed = processed_of(*offsets, pull->target);
+    if (offsets) check.processed = processed_of(*offsets, pull->target);
     if (!offsets)
-      doubt.problem = "The source does not tell committed offsets: " + offsets.error().message;
+      check.problem = "The source does not tell committed offsets: " + offsets.error().message;
   }
 }
 
-rt::Task<Setback> meet_gap(client::Cluster* source, PullRef pull, storage::Log* log) {
+rt::Task<PullError> meet_gap(client::Cluster* source, PullRef pull, storage::Log* log) {
   PullContext& context = *pull->context;
   const links::StoredNote before = pull->target.stored;
   const std::optional<links::Stop>& stop = before.note.stop;
   const links::Stop gap{.kind = links::StopKind::kGap,
                         .from = {.end = pull->last.end},
-                        .to = {.end = pull->doubt.shown.start},
+                        .to = {.end = pull->check.shown.start},
                         .time = stop ? stop->time : context.loop->wall_now()};
   const bool owes = owes_gap(*pull);
   if (owes) {
     const auto finished = co_await is_finished(source, pull, log, gap.time);
     // A command may have skipped the gap meanwhile.
-    if (pull->writable() == nullptr || pull->target.stored.text != before.text) co_return Setback();
+    if (pull->writable() == nullptr || pull->target.stored.text != before.text)
+      co_return PullError();
     if (!finished && pull->gap_failures < kGapFailuresMax) {
       ++pull->gap_failures;
       co_return finished.error();
@@ -212,7 +213,7 @@ rt::Task<Setback> meet_gap(client::Cluster* source, PullRef pull, storage::Log* 
   }
   pull->want(std::move(note));
   if (!owes) pull->advance(gap.to);
-  co_return Setback();
+  co_return PullError();
 }
 
 bool may_lack_oldest(const Pull& pull) {

@@ -14,7 +14,7 @@ rt::Task<> ask_about_gaps(client::Cluster* source, std::string own_cluster_id,
                           std::vector<PullRef> pulls);
 // Decides what a partition does at a gap. The result holds a stop if records were lost. Otherwise
 // it makes the partition retry, after the gap if that may be skipped.
-rt::Task<Setback> meet_gap(client::Cluster* source, PullRef pull, storage::Log* log);
+rt::Task<PullError> meet_gap(client::Cluster* source, PullRef pull, storage::Log* log);
 
 // Returns whether the source may have records below the offset at which the link began to copy, as
 // can happen after a restore. Such records cannot be inserted before those already copied. They

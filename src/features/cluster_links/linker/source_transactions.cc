@@ -69,7 +69,8 @@ rt::Task<Described> settle_transaction(client::Channel* channel,
   co_return co_await describe_transaction(channel, question->id, &has_offsets);
 }
 
-rt::Task<Described> ask_its_coordinator(BriefSource* source, const TransactionQuestion* question) {
+rt::Task<Described> ask_its_coordinator(ShortLivedClient* source,
+                                        const TransactionQuestion* question) {
   client::Cluster* cluster = source->get();
   CO_TRY(co_await cluster->refresh(std::nullopt, cluster->default_deadline()));
   const auto found = CO_TRY(co_await client::find_coordinator(
@@ -85,13 +86,14 @@ rt::Task<Described> ask_its_coordinator(BriefSource* source, const TransactionQu
 
 }  // namespace
 
-rt::Task<txn::AtSource> ask_about_transaction(Home* home, TransactionQuestion question) {
-  const auto link = links::find_link(*home->broker().image(), question.link);
+rt::Task<txn::AtSource> ask_about_transaction(LocalCluster* local_cluster,
+                                              TransactionQuestion question) {
+  const auto link = links::find_link(*local_cluster->broker().image(), question.link);
   if (!link) co_return txn::AtSource();
-  auto options = co_await home->options_for(*link);
+  auto options = co_await local_cluster->options_for(*link);
   if (!options) co_return txn::AtSource();
   options->patience = base::Duration(0);
-  BriefSource source(home->loop(), std::move(*options), kTransactionAskTime);
+  ShortLivedClient source(local_cluster->loop(), std::move(*options), kTransactionAskTime);
   const Described told = co_await ask_its_coordinator(&source, &question);
   co_await source.close();
   co_return told.value_or(txn::AtSource{.silent = true});

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "linker/home.h"
+#include "linker/local_cluster.h"
 #include "txn/requests.h"
 
 namespace moldau::linker {
@@ -31,6 +31,7 @@ struct TransactionQuestion {
 
 // Returns the state of the transactional id at the source, after ending its transaction if
 // `question` asks for that.
-rt::Task<txn::AtSource> ask_about_transaction(Home* home, TransactionQuestion question);
+rt::Task<txn::AtSource> ask_about_transaction(LocalCluster* local_cluster,
+                                              TransactionQuestion question);
 
 }  // namespace moldau::linker

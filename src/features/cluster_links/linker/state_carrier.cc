@@ -143,34 +143,37 @@ rt::Task<> StateCarrier::carry(client::Cluster* source, links::LinkSpec link,
     checks = checks || (topic.last && !uncopied_.contains(name));
   }
   if (checks)
-    replace_findings(uncopied_, *topics,
-                     co_await find_uncopied(source, home_->broker().image(), groups, topics));
+    replace_findings(
+        uncopied_, *topics,
+        co_await find_uncopied(source, local_cluster_->broker().image(), groups, topics));
   if (groups.empty()) {
     for (CarriedTopics* part : {&shares_, &settings_, &hidden_})
       replace_findings(*part, *topics, {});
     co_return;
   }
-  client::Cluster* own = home_->own_cluster().get();
+  client::Cluster* own = local_cluster_->client().get();
   if (own == nullptr) {
     for (const auto& [name, topic] : *topics) shares_[name].hold("This broker is fenced.", false);
     co_return;
   }
   // A switchover that waits for long must not keep the other topics' groups from being copied.
-  const base::Instant now = home_->loop().now() - (busy ? 4 * kCarryPauseMin : base::Duration(0));
+  const base::Instant now =
+      local_cluster_->loop().now() - (busy ? 4 * kCarryPauseMin : base::Duration(0));
   if (afresh || now >= shares_due_) co_await carry_shares(source, own, &link, topics);
   if (afresh || now >= census_due_) co_await carry_settings(source, own, &link, topics, afresh);
 }
 
 rt::Task<> StateCarrier::carry_shares(client::Cluster* source, client::Cluster* own,
                                       const links::LinkSpec* link, const MirroredTopics* topics) {
-  const base::Instant began = home_->loop().now();
-  replace_findings(shares_, *topics, co_await share_copier_.copy(home_, source, own, link, topics));
+  const base::Instant began = local_cluster_->loop().now();
+  replace_findings(shares_, *topics,
+                   co_await share_copier_.copy(local_cluster_, source, own, link, topics));
   std::int64_t starts = 0;
   for (const auto& [group, positions] : share_copier_.groups()) {
     for (const auto& [topic, partitions] : positions.topics) starts += std::ssize(partitions);
   }
   // A share coordinator that is away makes a copy slow, and the link has other work.
-  const base::Instant now = home_->loop().now();
+  const base::Instant now = local_cluster_->loop().now();
   const auto pause = std::max<base::Duration>(kPausePerShareStart * starts, now - began);
   shares_due_ = now + std::clamp(pause, kCarryPauseMin, kCarryPauseMax);
 }
@@ -185,7 +188,7 @@ rt::Task<> StateCarrier::carry_settings(client::Cluster* source, client::Cluster
   };
   auto census = co_await take_census(source, &share_copier_.groups(), afresh);
   if (!census) co_return hold_all(census.error());
-  const base::Instant now = home_->loop().now();
+  const base::Instant now = local_cluster_->loop().now();
   census_due_ = now + std::clamp<base::Duration>(
                           kPausePerCensusByte * static_cast<std::int64_t>(census->bytes),
                           kCarryPauseMin, kCarryPauseMax);
@@ -193,7 +196,7 @@ rt::Task<> StateCarrier::carry_settings(client::Cluster* source, client::Cluster
   if (!afresh && now < comparison_due_ && census->settings == compared_) co_return;
   compared_ = census->settings;
   comparison_due_ = now + kComparisonPause;
-  auto found = co_await copy_group_settings(home_, own, link, topics, std::move(*census));
+  auto found = co_await copy_group_settings(local_cluster_, own, link, topics, std::move(*census));
   if (!found) co_return hold_all(found.error());
   replace_findings(settings_, *topics, std::move(*found));
 }
@@ -216,7 +219,7 @@ Carried StateCarrier::of(const base::TopicName& topic) const {
   return all;
 }
 
-void StateCarrier::tell(links::TopicNote& note) const {
+void StateCarrier::add_to_note(links::TopicNote& note) const {
   const Carried carried = of(note.name);
   if (carried.lasting && note.groups_problem.empty()) note.groups_problem = carried.problem;
   note.groups_left_count += static_cast<std::int32_t>(carried.groups_left.size());

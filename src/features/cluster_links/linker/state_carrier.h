@@ -14,7 +14,7 @@ namespace moldau::linker {
 
 class StateCarrier {
  public:
-  explicit StateCarrier(Home& home) : home_(&home) {}
+  explicit StateCarrier(LocalCluster& local_cluster) : local_cluster_(&local_cluster) {}
 
   // Copies whatever is due; the link's manager calls it in every round. `checks` means that a
   // switchover is running its checks, so everything is read again. `busy` means that a switchover
@@ -25,7 +25,7 @@ class StateCarrier {
   // Returns the combined results for `topic`, as of the last time it was a mirror.
   [[nodiscard]] Carried of(const base::TopicName& topic) const;
   // Adds the results for the topic that `note` names to `note`.
-  void tell(links::TopicNote& note) const;
+  void add_to_note(links::TopicNote& note) const;
   // Forgets every topic for whose name `keeps` returns false.
   template <class Keeps>
   void keep_only(Keeps keeps) {
@@ -40,7 +40,7 @@ class StateCarrier {
   rt::Task<> carry_settings(client::Cluster* source, client::Cluster* own,
                             const links::LinkSpec* link, const MirroredTopics* topics, bool afresh);
 
-  Home* home_;
+  LocalCluster* local_cluster_;
   ShareCopier share_copier_;
   CarriedTopics shares_;
   CarriedTopics settings_;

@@ -23,7 +23,7 @@ class Surveyor {
   Surveyor(const ApiContext& shard, const RequestContext& context)
       : shard_(&shard), context_(&context), image_(shard.image()), gate_(shard, context, *image_) {}
 
-  [[nodiscard]] std::int64_t stamp(links::VisitAnswer answer) const {
+  [[nodiscard]] std::int64_t stamp(links::VisitResponse answer) const {
     const std::string terms =
         std::string(allows(Operation::kAlterConfigs, answer.name) ? "alters " : "reads ") +
         std::to_string(image_->feature_level(metadata::kMoldauVersionFeature)) + " " +
@@ -67,11 +67,11 @@ class Surveyor {
         told.settings.push_back({.name = key, .value = value});
       }
     }
-    links::VisitAnswer answer;
+    links::VisitResponse answer;
     answer.name = told.name;
     answer.error_message =
         allows(Operation::kRead, told.name) ? gate_.refusal(topic.name()) : "no Read";
-    if (answer.error_message.empty()) links::answer_visit(topic, {}, answer);
+    if (answer.error_message.empty()) links::fill_visit_response(topic, {}, answer);
     told.stamp = stamp(std::move(answer));
     return told;
   }
@@ -98,7 +98,7 @@ config::Values mirrored_defaults(const ApiContext& shard, const metadata::Image&
 void add_survey(const ApiContext& shard, const RequestContext& context,
                 const std::vector<std::int64_t>& digests, wire::VisitSourceResponse& response) {
   const Surveyor surveyor(shard, context);
-  for (links::VisitAnswer& answer : response.topics) {
+  for (links::VisitResponse& answer : response.topics) {
     if (answer.error_code == wire::ErrorCode::kNone) answer.stamp = surveyor.stamp(answer);
   }
   if (digests.empty() || digests.size() > links::kSurveyPartsMax) return;

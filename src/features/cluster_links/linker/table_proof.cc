@@ -138,7 +138,7 @@ rt::Task<std::expected<links::Offsets, std::string>> shown_of_table(
 
 }  // namespace
 
-rt::Task<> prove_table(Home* home, client::Cluster* source_cluster,
+rt::Task<> prove_table(LocalCluster* local_cluster, client::Cluster* source_cluster,
                        const links::SourceTopic* source, links::LocalTopic local,
                        const links::Reports* reports, links::Plan* plan, TableScans* scans) {
   if (plan->changes.empty()) co_return;
@@ -159,7 +159,7 @@ rt::Task<> prove_table(Home* home, client::Cluster* source_cluster,
   std::vector<const links::PartitionReport*> leaders = reports->all_of(local);
   if (leaders.empty()) co_return;
   const auto shown = co_await shown_of_table(
-      {.cluster = home->own_cluster().get(), .name = source->name, .id = local.id()},
+      {.cluster = local_cluster->client().get(), .name = source->name, .id = local.id()},
       {.cluster = source_cluster, .name = source->name, .id = source->id}, std::move(leaders),
       saving->boundary, &(*scans)[local.id()]);
   if (!shown) {

@@ -9,7 +9,7 @@
 #include <map>
 
 #include "client/cluster.h"
-#include "linker/home.h"
+#include "linker/local_cluster.h"
 #include "links/plan.h"
 
 namespace moldau::linker {
@@ -20,7 +20,7 @@ using TableScans = std::map<base::TopicId, links::Offsets>;
 
 // Does nothing unless `plan` begins the topic's failback. In that case it adds to the plan the
 // offsets up to which the source has the same records, or postpones the step until they are known.
-rt::Task<> prove_table(Home* home, client::Cluster* source_cluster,
+rt::Task<> prove_table(LocalCluster* local_cluster, client::Cluster* source_cluster,
                        const links::SourceTopic* source, links::LocalTopic local,
                        const links::Reports* reports, links::Plan* plan, TableScans* scans);
 

@@ -29,9 +29,10 @@ class WriterStates {
 
   // Returns the last period in which another cluster wrote topics of this one, until a switchover
   // brought them back. Returns nullopt if there was none.
-  [[nodiscard]] const std::optional<links::TimeAway>& time_away(const metadata::Image& image) {
+  [[nodiscard]] const std::optional<links::RemoteWriterPeriod>& time_away(
+      const metadata::Image& image) {
     follow(image);
-    if (!away_) away_.emplace(links::last_time_away(image));
+    if (!away_) away_.emplace(links::last_remote_writer_period(image));
     return *away_;
   }
 
@@ -47,7 +48,7 @@ class WriterStates {
   metadata::Image::Configs seen_;
   std::map<base::TopicName, links::WriterState> states_;
   std::optional<bool> may_inherit_;
-  std::optional<std::optional<links::TimeAway>> away_;
+  std::optional<std::optional<links::RemoteWriterPeriod>> away_;
 };
 
 }  // namespace moldau::linker

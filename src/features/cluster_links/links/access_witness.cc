@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "config/link_history.h"
-#include "link_state/lineage.h"
+#include "link_state/promotion_history.h"
 #include "links/description.h"
 #include "wire/link_commands.h"
 
@@ -29,9 +29,10 @@ std::optional<std::string> next_witnesses(std::vector<std::string> kept,
 
 }  // namespace
 
-Testimony hear_witnesses(const metadata::Image& image, const std::string& link,
-                         const std::map<base::TopicName, Plan>& plans, const LeftOut& left_out,
-                         std::string_view witnesses, bool same_id) {
+SourceIdentityCheck check_source_identity(const metadata::Image& image, const std::string& link,
+                                          const std::map<base::TopicName, Plan>& plans,
+                                          const LeftOut& left_out, std::string_view witnesses,
+                                          bool same_id) {
   const std::vector<std::string_view> stored = config::fields_of(witnesses, ',');
   std::vector<std::string> kept;
   std::vector<std::string> others;
@@ -51,7 +52,7 @@ Testimony hear_witnesses(const metadata::Image& image, const std::string& link,
       missed = topic.name();
     }
   }
-  Testimony testimony{.mirrors = !kept.empty() || !others.empty()};
+  SourceIdentityCheck testimony{.mirrors = !kept.empty() || !others.empty()};
   if (testimony.mirrors && kept.empty() && !known && !missed.empty()) {
     testimony.doubt =
         "The source may have been set up anew, so the link changes nothing here: it mirrors only "
@@ -68,7 +69,7 @@ bool replaces_a_writer(const metadata::Image& image, std::string_view link, std:
                        std::string_view source_id) {
   bool had_a_term = false;
   for (const LocalTopic& topic : topics_of_link(image, link)) {
-    const Lineage lineage = Lineage::of(topic.id(), topic.stored(), "");
+    const PromotionHistory lineage = PromotionHistory::of(topic.id(), topic.stored(), "");
     for (const Term& term : lineage.terms()) {
       if (term.topic_id() == topic.id()) return false;
       had_a_term = had_a_term || term.writer == own_id;
@@ -90,7 +91,7 @@ std::string restored_cluster_id(const metadata::Image& image,
   for (const auto& [name, plan] : plans) {
     const std::optional<LocalTopic> topic = LocalTopic::find(image, name.view());
     if (!topic || topic->get(config::kRestoredTermsKey).empty()) continue;
-    const std::optional<Lineage>& restored = topic->stored().history.restored;
+    const std::optional<PromotionHistory>& restored = topic->stored().history.restored;
     if (restored && restored->terms().size() > 1 && restored->last().topic_id() == topic->id()) {
       return restored->terms()[restored->terms().size() - 2].writer;
     }

@@ -17,7 +17,7 @@ namespace moldau::links {
 // format must not change.
 inline constexpr std::string_view kLedgerWitnessesSetting = "ledger.topics";
 
-struct Testimony {
+struct SourceIdentityCheck {
   // True if the link currently mirrors at least one topic.
   bool mirrors = false;
   // Says why the source may be a different cluster although topics are mirrored; empty if nothing
@@ -31,10 +31,10 @@ struct Testimony {
 // Checks whether the source still has the topics in `witnesses`, the stored value of
 // kLedgerWitnessesSetting. `plans` are the link's current plans for its topics. `same_id` is true
 // if the source has the cluster id that the link has recorded.
-[[nodiscard]] Testimony hear_witnesses(const metadata::Image& image, const std::string& link,
-                                       const std::map<base::TopicName, Plan>& plans,
-                                       const LeftOut& left_out, std::string_view witnesses,
-                                       bool same_id);
+[[nodiscard]] SourceIdentityCheck check_source_identity(
+    const metadata::Image& image, const std::string& link,
+    const std::map<base::TopicName, Plan>& plans, const LeftOut& left_out,
+    std::string_view witnesses, bool same_id);
 
 // Reports whether this cluster was set up from scratch under the id of a cluster that wrote the
 // link's topics. The items that the source has copied from that id then came from the predecessor,

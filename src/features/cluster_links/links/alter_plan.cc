@@ -126,7 +126,8 @@ Change link_replacement(const LinkSpec& stored, const LinkSpec& wanted) {
 std::string older_broker_refusal(const metadata::Image& image, std::string_view what) {
   for (const auto& [id, broker] : image.brokers()) {
     const auto served = broker.features.find(metadata::kMoldauVersionFeature);
-    if (served != broker.features.end() && served->second.max >= metadata::kLineageLevel) continue;
+    if (served != broker.features.end() && served->second.max >= metadata::kPromotionHistoryLevel)
+      continue;
     return std::string(what) + " needs release 0.4.0 on every broker, and broker " +
            std::to_string(id.value()) + " runs an older one. Upgrade it, or unregister it.";
   }

@@ -20,7 +20,7 @@ bool take_checkpoint(Checkpoint& known, const PullReport& pull) {
 }
 
 // The peer's records behind the divergence are unread, so it has to keep their tombstones.
-bool take_back(Checkpoint& known, const Mark& diverged) {
+bool take_back(Checkpoint& known, const BatchFingerprint& diverged) {
   if (known.last.end <= diverged.end) return false;
   known.last = diverged;
   return true;

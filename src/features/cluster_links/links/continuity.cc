@@ -32,8 +32,8 @@ std::int64_t maker_of(const record::BatchHeader& header) {
 }
 
 // As record::compare(), with what a mark has stored of a header. The batches share an offset.
-Continuity compare_with_mark(const Mark& last, const record::BatchHeader& header) {
-  const Mark there = Mark::of(header);
+Continuity compare_with_mark(const BatchFingerprint& last, const record::BatchHeader& header) {
+  const BatchFingerprint there = BatchFingerprint::of(header);
   if (last.span > 0) {
     const bool by_client = !header.attributes.control() && !record::Origin::of(header);
     const bool same_maker = last.maker == kAnyClient ? by_client : last.maker == there.maker;
@@ -52,12 +52,12 @@ Continuity compare_with_mark(const Mark& last, const record::BatchHeader& header
   return last.epoch == there.epoch ? Continuity::kSameEpoch : Continuity::kLost;
 }
 
-bool epoch_ends_early(const Mark& last, const Shown& shown) {
+bool epoch_ends_early(const BatchFingerprint& last, const SourcePartitionInfo& shown) {
   return last.epoch != base::kNoLeaderEpoch && shown.epoch_end >= base::Offset(0) &&
          shown.epoch_end < last.end;
 }
 
-Continuity judge_by_log(const Mark& last, const Shown& shown) {
+Continuity judge_by_log(const BatchFingerprint& last, const SourcePartitionInfo& shown) {
   if (shown.batch && shown.batch->base_offset < last.end) {
     return compare_with_mark(last, *shown.batch);
   }
@@ -79,16 +79,17 @@ Continuity judge_by_log(const Mark& last, const Shown& shown) {
 
 }  // namespace
 
-Mark Mark::of(const record::BatchHeader& header) {
-  Mark mark = of_import(header.next_offset(), std::int64_t{header.last_offset_delta} + 1,
-                        lasting_time(header));
+BatchFingerprint BatchFingerprint::of(const record::BatchHeader& header) {
+  BatchFingerprint mark = of_import(
+      header.next_offset(), std::int64_t{header.last_offset_delta} + 1, lasting_time(header));
   mark.epoch = std::max(header.partition_leader_epoch, base::kNoLeaderEpoch);
   mark.maker = maker_of(header);
   if (record::is_as_written(header)) mark.checksum = header.crc;
   return mark;
 }
 
-Mark Mark::of_import(base::Offset end, std::int64_t span, base::Timestamp time) {
+BatchFingerprint BatchFingerprint::of_import(base::Offset end, std::int64_t span,
+                                             base::Timestamp time) {
   // A producer may send any time.
   const bool storable = time.value() >= 0 && time.value() <= kStoredNumberMax;
   return {.end = end,
@@ -97,21 +98,21 @@ Mark Mark::of_import(base::Offset end, std::int64_t span, base::Timestamp time) 
           .time = storable ? time : base::kNoTimestamp};
 }
 
-Mark Mark::of_import(const record::BatchHeader& header) {
+BatchFingerprint BatchFingerprint::of_import(const record::BatchHeader& header) {
   const auto origin =
       record::Origin::of(header.producer_id, header.producer_epoch, header.base_sequence);
   return of_import(origin.end, std::int64_t{header.last_offset_delta} + 1, lasting_time(header));
 }
 
-bool Mark::identifies() const {
+bool BatchFingerprint::identifies() const {
   return end > base::Offset(0) && (span > 0 || epoch != base::kNoLeaderEpoch);
 }
 
-std::string Mark::text() const {
+std::string BatchFingerprint::text() const {
   return numbers_text({end.value(), epoch.value(), span, maker, checksum, time.value()});
 }
 
-Mark Mark::from(std::span<const std::int64_t> numbers) {
+BatchFingerprint BatchFingerprint::from(std::span<const std::int64_t> numbers) {
   std::array<std::int64_t, 6> all = {0, -1, 0, 0, -1, -1};
   std::ranges::copy(numbers.first(std::min(numbers.size(), all.size())), all.begin());
   const auto epoch = static_cast<std::int32_t>(std::min<std::int64_t>(all[1], INT32_MAX));
@@ -141,7 +142,7 @@ std::string numbers_text(std::initializer_list<std::int64_t> numbers) {
   return text;
 }
 
-Continuity judge_continuity(const Mark& last, const Shown& shown) {
+Continuity judge_continuity(const BatchFingerprint& last, const SourcePartitionInfo& shown) {
   const Continuity found = judge_by_log(last, shown);
   const bool unproved = found == Continuity::kSameEpoch || found == Continuity::kUntested ||
                         found == Continuity::kGap;
@@ -150,7 +151,8 @@ Continuity judge_continuity(const Mark& last, const Shown& shown) {
   return shown.past == SourcePast::kUnsure ? Continuity::kUnknown : found;
 }
 
-Mark presumed_divergence(const Mark& last, const Shown& shown) {
+BatchFingerprint presumed_divergence(const BatchFingerprint& last,
+                                     const SourcePartitionInfo& shown) {
   // A source that has lost records of its present epoch was restored, and has begun that epoch
   // anew: its end is merely how far it has written since.
   const bool by_epoch = epoch_ends_early(last, shown) && shown.leader_epoch != last.epoch;

@@ -24,7 +24,7 @@ inline constexpr std::int64_t kStoredNumberMax = std::numeric_limits<std::int64_
 
 // The offset up to which a source partition is copied, with the properties that identify the batch
 // that ends there. Every field but `end` may have its default value, which means unknown.
-struct Mark {
+struct BatchFingerprint {
   base::Offset end{0};
   // The batch's partition leader epoch at the source.
   base::LeaderEpoch epoch{-1};
@@ -37,12 +37,13 @@ struct Mark {
   base::Timestamp time{-1};
 
   // Returns the fingerprint of a batch, given its header as the source stores it.
-  [[nodiscard]] static Mark of(const record::BatchHeader& header);
+  [[nodiscard]] static BatchFingerprint of(const record::BatchHeader& header);
   // Returns the fingerprint of a batch that the source's clients wrote, from the few properties
   // that survive its import into a merged topic.
-  [[nodiscard]] static Mark of_import(base::Offset end, std::int64_t span, base::Timestamp time);
+  [[nodiscard]] static BatchFingerprint of_import(base::Offset end, std::int64_t span,
+                                                  base::Timestamp time);
   // Returns the fingerprint of the source's original batch, given the header of its imported copy.
-  [[nodiscard]] static Mark of_import(const record::BatchHeader& header);
+  [[nodiscard]] static BatchFingerprint of_import(const record::BatchHeader& header);
 
   // Reports whether the fingerprint has more than an offset, so that it can be compared with the
   // source's log.
@@ -51,9 +52,9 @@ struct Mark {
   // These two convert to and from the stored form, which must not change. from() treats missing
   // numbers as unknown.
   [[nodiscard]] std::string text() const;
-  [[nodiscard]] static Mark from(std::span<const std::int64_t> numbers);
+  [[nodiscard]] static BatchFingerprint from(std::span<const std::int64_t> numbers);
 
-  friend bool operator==(const Mark&, const Mark&) = default;
+  friend bool operator==(const BatchFingerprint&, const BatchFingerprint&) = default;
 };
 
 // Parses colon-separated integers from -1 to kStoredNumberMax. Returns an empty list for any other
@@ -63,7 +64,7 @@ struct Mark {
 
 // What the source's responses have said about one partition. An offset or epoch is -1 if they have
 // not said it.
-struct Shown {
+struct SourcePartitionInfo {
   // The first batch that a fetch at the last copied offset has returned.
   std::optional<record::BatchHeader> batch;
   base::Offset start{-1};
@@ -91,11 +92,13 @@ enum class Continuity : std::uint8_t {
   kLost,
 };
 
-[[nodiscard]] Continuity judge_continuity(const Mark& last, const Shown& shown);
+[[nodiscard]] Continuity judge_continuity(const BatchFingerprint& last,
+                                          const SourcePartitionInfo& shown);
 
 // Returns the offset from which the link has to copy again after the source has lost records, if
 // the two logs have no batch in common. When unsure it chooses too low an offset, which repeats
 // records.
-[[nodiscard]] Mark presumed_divergence(const Mark& last, const Shown& shown);
+[[nodiscard]] BatchFingerprint presumed_divergence(const BatchFingerprint& last,
+                                                   const SourcePartitionInfo& shown);
 
 }  // namespace moldau::links

@@ -22,13 +22,13 @@ record::BatchHeader copied_header() {
 }
 
 template <class Edit>
-Continuity judged_with(const Mark& last, Edit edit) {
+Continuity judged_with(const BatchFingerprint& last, Edit edit) {
   record::BatchHeader header = copied_header();
   edit(header);
   return judge_continuity(last, {.batch = header});
 }
 
-Shown shown_range(std::int64_t start, std::int64_t end, std::int64_t epoch_end) {
+SourcePartitionInfo shown_range(std::int64_t start, std::int64_t end, std::int64_t epoch_end) {
   return {.start = Offset(start),
           .end = Offset(end),
           .leader_epoch = LeaderEpoch(6),
@@ -37,7 +37,7 @@ Shown shown_range(std::int64_t start, std::int64_t end, std::int64_t epoch_end) 
 
 // Guards: link-source
 TEST(LinkContinuity, ABatchThatTheSourceHasDecidesWhateverItsEpoch) {
-  const Mark last = Mark::of(copied_header());
+  const BatchFingerprint last = BatchFingerprint::of(copied_header());
   EXPECT_EQ(judged_with(last, [](auto&) {}), Continuity::kSameBatch);
   EXPECT_EQ(judged_with(last, [](auto& one) { one.partition_leader_epoch = LeaderEpoch(9); }),
             Continuity::kSameBatch);
@@ -46,13 +46,13 @@ TEST(LinkContinuity, ABatchThatTheSourceHasDecidesWhateverItsEpoch) {
 }
 
 TEST(LinkContinuity, AnOpenEndOfTheEpochProvesNothing) {
-  const Mark last = Mark::of(copied_header());
+  const BatchFingerprint last = BatchFingerprint::of(copied_header());
   EXPECT_EQ(judge_continuity(last, shown_range(0, 10, 10)), Continuity::kLost);
   EXPECT_EQ(judge_continuity(last, shown_range(0, 10, INT64_MAX)), Continuity::kUnknown);
 }
 
 TEST(LinkContinuity, AThinnedBatchIsHeldToItsProducerAndEpoch) {
-  const Mark last = Mark::of(copied_header());
+  const BatchFingerprint last = BatchFingerprint::of(copied_header());
   const auto thinned = [&](std::int32_t epoch, std::int64_t producer) {
     return judged_with(last, [&](record::BatchHeader& one) {
       one.record_count = 3;
@@ -68,7 +68,7 @@ TEST(LinkContinuity, AThinnedBatchIsHeldToItsProducerAndEpoch) {
 }
 
 TEST(LinkContinuity, AnImportIsKnownByItsOffsetsAndTime) {
-  const Mark last = Mark::of_import(Offset(60), 10, base::Timestamp(1000));
+  const BatchFingerprint last = BatchFingerprint::of_import(Offset(60), 10, base::Timestamp(1000));
   EXPECT_EQ(judged_with(last, [](auto&) {}), Continuity::kSameBatch);
   EXPECT_EQ(judged_with(last, [](auto& one) { one.max_timestamp = base::Timestamp(1001); }),
             Continuity::kLost);
@@ -77,14 +77,14 @@ TEST(LinkContinuity, AnImportIsKnownByItsOffsetsAndTime) {
 }
 
 TEST(LinkContinuity, TheEpochDecidesOnlyWhenTheBatchIsGone) {
-  const Mark last = Mark::of(copied_header());
+  const BatchFingerprint last = BatchFingerprint::of(copied_header());
   EXPECT_EQ(judge_continuity(last, {}), Continuity::kUnknown);
   EXPECT_EQ(judge_continuity(last, shown_range(0, 90, 90)), Continuity::kUnknown);
   EXPECT_EQ(judge_continuity(last, shown_range(60, 90, 60)), Continuity::kSameEpoch);
   EXPECT_EQ(judge_continuity(last, shown_range(60, 90, -1)), Continuity::kUntested);
   EXPECT_EQ(judge_continuity(last, shown_range(61, 90, 70)), Continuity::kGap);
   EXPECT_EQ(judge_continuity(last, shown_range(0, 59, -1)), Continuity::kLost);
-  Shown compacted = shown_range(0, 90, 60);
+  SourcePartitionInfo compacted = shown_range(0, 90, 60);
   compacted.batch = record::BatchHeader{.base_offset = Offset(80)};
   EXPECT_EQ(judge_continuity(last, compacted), Continuity::kSameEpoch);
   compacted.epoch_end = Offset(59);
@@ -95,8 +95,8 @@ TEST(LinkContinuity, TheEpochDecidesOnlyWhenTheBatchIsGone) {
 }
 
 TEST(LinkContinuity, OnlyTheBatchVouchesForASourceThatHasGoneBack) {
-  const Mark last = Mark::of(copied_header());
-  Shown shown = shown_range(last.end.value(), 900, 900);
+  const BatchFingerprint last = BatchFingerprint::of(copied_header());
+  SourcePartitionInfo shown = shown_range(last.end.value(), 900, 900);
   EXPECT_EQ(judge_continuity(last, shown), Continuity::kSameEpoch);
   shown.past = SourcePast::kUnsure;
   EXPECT_EQ(judge_continuity(last, shown), Continuity::kUnknown);
@@ -109,17 +109,19 @@ TEST(LinkContinuity, OnlyTheBatchVouchesForASourceThatHasGoneBack) {
 }
 
 TEST(LinkContinuity, WithoutACommonBatchTheEpochsEndIsTheDivergence) {
-  EXPECT_EQ(presumed_divergence(Mark::of(copied_header()), shown_range(5, 90, 30)).end, Offset(30));
-  EXPECT_EQ(presumed_divergence(Mark::of(copied_header()), shown_range(5, 90, 90)).end, Offset(5));
-  Shown restored = shown_range(5, 30, 30);
+  EXPECT_EQ(presumed_divergence(BatchFingerprint::of(copied_header()), shown_range(5, 90, 30)).end,
+            Offset(30));
+  EXPECT_EQ(presumed_divergence(BatchFingerprint::of(copied_header()), shown_range(5, 90, 90)).end,
+            Offset(5));
+  SourcePartitionInfo restored = shown_range(5, 30, 30);
   restored.leader_epoch = copied_header().partition_leader_epoch;
-  EXPECT_EQ(presumed_divergence(Mark::of(copied_header()), restored).end, Offset(5));
+  EXPECT_EQ(presumed_divergence(BatchFingerprint::of(copied_header()), restored).end, Offset(5));
 }
 
 TEST(LinkContinuity, ADivergenceLiesNoLaterThanTheBatchInWhichTheSourceBegins) {
-  Shown shown = shown_range(60, 90, 60);
+  SourcePartitionInfo shown = shown_range(60, 90, 60);
   shown.batch = {.base_offset = Offset(58), .last_offset_delta = 4};
-  EXPECT_EQ(presumed_divergence(Mark::of(copied_header()), shown).end, Offset(58));
+  EXPECT_EQ(presumed_divergence(BatchFingerprint::of(copied_header()), shown).end, Offset(58));
 }
 
 }  // namespace

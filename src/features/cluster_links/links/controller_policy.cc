@@ -68,7 +68,7 @@ std::optional<config::DeletionNote> note_of_deletion(const LocalTopic& topic) {
   if (!mirrored && (!is_written_here(topic) || !has_moved)) return std::nullopt;
   config::DeletionNote note{.topic_id = topic.id().to_string()};
   if (!is_written_here(topic)) return note;
-  const Lineage lineage = Lineage::of(topic.id(), topic.stored(), "");
+  const PromotionHistory lineage = PromotionHistory::of(topic.id(), topic.stored(), "");
   note.term = lineage.last().id;
   // A restore that has left the writer before it alone does not speak for that writer.
   if (lineage.ends_as_copy()) return note;
@@ -83,7 +83,7 @@ std::optional<config::DeletionNote> note_of_deletion(const LocalTopic& topic) {
 void note_deletions(const metadata::Image& image, const std::vector<LocalTopic>& deleted,
                     StoredKeys& keys) {
   constexpr std::int8_t kType = config::kDeletionResourceType;
-  if (deleted.empty() || !keeps_lineages(image)) return;
+  if (deleted.empty() || !stores_promotion_history(image)) return;
   const std::vector<NamedNote> stored = stored_deletions(image);
   std::int64_t number = stored.empty() ? 0 : stored.front().note.number;
   std::size_t kept = 0;
@@ -202,7 +202,7 @@ class ControllerPolicy final : public controller::LinkPolicy {
   [[nodiscard]] Notes removals_for_level(const metadata::Image& image,
                                          std::int16_t level) const override {
     Notes removals;
-    if (level >= metadata::kLineageLevel) return removals;
+    if (level >= metadata::kPromotionHistoryLevel) return removals;
     for (const auto& [resource, values] : image.configs()) {
       const std::int8_t type = std::to_underlying(resource.type);
       for (const auto& [key, value] : *values) {
@@ -224,8 +224,8 @@ class ControllerPolicy final : public controller::LinkPolicy {
     const auto& past = source.stored().history;
     TopicState noted{.history = {.forked_ids = {source_id}, .forked_peers = past.forked_peers}};
     auto& ids = noted.history.forked_ids;
-    const Lineage lineage = Lineage::of(source_id, source.stored(), "");
-    for (const Lineage& one : {lineage, past.restored.value_or(lineage)}) {
+    const PromotionHistory lineage = PromotionHistory::of(source_id, source.stored(), "");
+    for (const PromotionHistory& one : {lineage, past.restored.value_or(lineage)}) {
       for (const Term& term : one.terms()) add_forked_ids(ids, {term.topic_id()});
     }
     add_forked_ids(ids, past.forked_ids);

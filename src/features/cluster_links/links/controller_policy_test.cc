@@ -14,7 +14,7 @@ namespace {
 class StoredLinks : public testing::Test {
  protected:
   StoredLinks() {
-    set_level(metadata::kLineageLevel);
+    set_level(metadata::kPromotionHistoryLevel);
     store(config::kLinkResourceType, "eu", {{"id", "x"}});
   }
 

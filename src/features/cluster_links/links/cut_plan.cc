@@ -549,7 +549,7 @@ wire::Cut cut_of_mirrors(const Situation& situation, const std::vector<base::Top
   return told;
 }
 
-void tell_cut(wire::DescribeLinksResponse::Link& told, const Situation& situation) {
+void describe_cut(wire::DescribeLinksResponse::Link& told, const Situation& situation) {
   const LinkNote* note = note_of_link(situation, told.name);
   for (auto& one : told.topics) {
     const std::optional<LocalTopic> topic = LocalTopic::find(*situation.image, one.name.view());

@@ -108,6 +108,6 @@ struct AwaitedEnds {
 [[nodiscard]] wire::Cut cut_of_mirrors(const Situation& situation,
                                        const std::vector<base::TopicId>& topics);
 // Adds the state of the stored cut to a link's entry in a DescribeLinks response.
-void tell_cut(wire::DescribeLinksResponse::Link& told, const Situation& situation);
+void describe_cut(wire::DescribeLinksResponse::Link& told, const Situation& situation);
 
 }  // namespace moldau::links

@@ -129,7 +129,7 @@ class LinkTeller {
       }
     }
     told.damaged_partition = first_damaged(*reports_, topic);
-    tell_stops(told, topic, link_->name);
+    describe_stops(told, topic, link_->name);
     if (told.state == word::kPromoted) tell_boundary(told, topic);
     const auto side = side_topics_.find(topic.id());
     if (side != side_topics_.end()) told.side_topic = side->second;
@@ -266,7 +266,7 @@ void sum_up(ToldLink& told, const LinkSpec& link, const LinkNote* note) {
 
 }  // namespace
 
-void tell_if_stale(TopicNote& note, const LocalTopic& mirror) {
+void report_if_stale(TopicNote& note, const LocalTopic& mirror) {
   if (stale_text(mirror).empty()) return;
   note.state = word::kStopped;
   note.problem = stale_text(mirror);
@@ -308,8 +308,8 @@ ToldLink describe_link(const metadata::Image& image, const LinkSpec& link, const
     const TopicNote* of_topic = noted.empty() ? nullptr : noted.mapped();
     const auto ends = fresh.find(topic.topic().name);
     told.topics.push_back(teller.tell(topic, of_topic));
-    tell_promotion(told.topics.back(), topic, of_topic,
-                   ends == fresh.end() ? nullptr : &ends->second);
+    describe_promotion(told.topics.back(), topic, of_topic,
+                       ends == fresh.end() ? nullptr : &ends->second);
   }
   for (const auto& [name, noted] : notes) {
     ToldTopic& topic = told.topics.emplace_back();

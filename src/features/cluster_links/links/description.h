@@ -41,6 +41,6 @@ using EndsByTopic = std::map<base::TopicName, Offsets>;
 
 // Marks the topic as stopped in `note`, with an explanation, if the mirror gets no new records
 // because the writer upstream of it is fenced for another cluster.
-void tell_if_stale(TopicNote& note, const LocalTopic& mirror);
+void report_if_stale(TopicNote& note, const LocalTopic& mirror);
 
 }  // namespace moldau::links

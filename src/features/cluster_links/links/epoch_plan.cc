@@ -83,9 +83,10 @@ void follow_epochs(Plan& plan, const Situation& situation, const LocalTopic& mir
   pass_rivals(wanted, source);
   const std::string& known = mirror.stored().history.term_epochs;
   // Another broker of the source may have told of a later term already.
-  const bool takes_terms = source.state.history.term_epochs != known &&
-                           verdict_on(lineage_of(situation, mirror), lineage_of(source)).action !=
-                               Verdict::Action::kStandBy;
+  const bool takes_terms =
+      source.state.history.term_epochs != known &&
+      verdict_on(promotion_history_of(situation, mirror), promotion_history_of(source)).action !=
+          Verdict::Action::kStandBy;
   if (wanted == own && !takes_terms) return;
   if (plan.changes.empty()) plan.changes.push_back(mirror.change());
   plan.changes.front().leader_epochs = std::move(wanted);

@@ -9,7 +9,7 @@ namespace moldau::links {
 namespace {
 
 // No further than the term at that place reaches in the source's log. Empty when that is not known.
-Offsets within_term(Offsets offsets, const Lineage& lineage, std::size_t place) {
+Offsets within_term(Offsets offsets, const PromotionHistory& lineage, std::size_t place) {
   // A source that is still a mirror may yet be promoted anywhere.
   if (place + 1 >= lineage.terms().size()) return {};
   const Offsets ends = lineage.end_of(place).value_or(Offsets());
@@ -21,7 +21,7 @@ Offsets within_term(Offsets offsets, const Lineage& lineage, std::size_t place) 
 }  // namespace
 
 void note_inherited(TopicState& next, const SourceTopic& source, const Offsets& checkpoint) {
-  const Lineage theirs = lineage_of(source);
+  const PromotionHistory theirs = promotion_history_of(source);
   next.merge.inherited.erase(source.id.to_string());
   for (std::size_t place = 0; place < theirs.terms().size(); ++place) {
     const Term& term = theirs.terms()[place];
@@ -43,7 +43,7 @@ void note_rejoin_floor(TopicState& next, const LocalTopic& local, const SourceTo
     lost = stop && is_loss(stop->kind);
   }
   if (!lost) return;
-  const Lineage theirs = lineage_of(source);
+  const PromotionHistory theirs = promotion_history_of(source);
   const std::optional<std::size_t> place = theirs.place_of(inherited->second.term);
   if (place && theirs.last().topic_id() == source.id) {
     next.merge.rejoin_floors[id] = within_term(inherited->second.held, theirs, *place);

@@ -33,7 +33,7 @@ std::unexpected<Plan> no_merge(std::string problem) {
 }
 
 // Whether one of the peers wrote the topic with that id and lineage before it was promoted.
-bool has_former_writer(const std::vector<Peer>& peers, const Lineage& lineage,
+bool has_former_writer(const std::vector<Peer>& peers, const PromotionHistory& lineage,
                        const base::TopicId& id) {
   return std::ranges::any_of(peers, [&](const Peer& peer) {
     return peer.topic_id != id &&
@@ -56,7 +56,7 @@ bool have_id_in_common(const std::vector<base::TopicId>& some,
 
 // Whether a restored topic has records that the other one has written or merged too.
 bool is_restored_beside(const TopicState& restored, const TopicState& other,
-                        const Lineage& of_other) {
+                        const PromotionHistory& of_other) {
   std::vector<base::TopicId> held = other.history.restored_ids;
   for (const Term& term : of_other.terms()) held.push_back(term.topic_id());
   // A merge does not pass on what it has imported, so a peer that both have had does no harm.
@@ -66,14 +66,15 @@ bool is_restored_beside(const TopicState& restored, const TopicState& other,
 }
 
 // The topics whose clients have written a log's own batches.
-std::vector<base::TopicId> authors_of(const TopicState& state, const Lineage& lineage) {
+std::vector<base::TopicId> authors_of(const TopicState& state, const PromotionHistory& lineage) {
   std::vector<base::TopicId> ids = state.history.forked_ids;
   for (const Term& term : lineage.terms()) ids.push_back(term.topic_id());
   return ids;
 }
 
 // As is_restored_beside(), for a fork.
-bool is_forked_beside(const TopicState& fork, const TopicState& other, const Lineage& of_other) {
+bool is_forked_beside(const TopicState& fork, const TopicState& other,
+                      const PromotionHistory& of_other) {
   std::vector<base::TopicId> held = authors_of(other, of_other);
   if (have_id_in_common(held, fork.history.forked_peers)) return true;
   for (const auto& [link, peer] : other.merge.peers) held.push_back(peer.topic_id);
@@ -81,8 +82,8 @@ bool is_forked_beside(const TopicState& fork, const TopicState& other, const Lin
 }
 
 // Whether a fork has brought the same records into both topics, at offsets that no lineage tells.
-bool share_forked_records(const LocalTopic& local, const Lineage& own, const SourceTopic& source,
-                          const Lineage& theirs) {
+bool share_forked_records(const LocalTopic& local, const PromotionHistory& own,
+                          const SourceTopic& source, const PromotionHistory& theirs) {
   const TopicState& here = local.stored();
   const TopicState& there = source.state;
   const Term& first = theirs.terms().front();
@@ -97,7 +98,7 @@ bool share_forked_records(const LocalTopic& local, const Lineage& own, const Sou
          have_id_in_common(here.merge.merged_forks, authors_of(there, theirs));
 }
 
-void note_merged_fork(TopicState& next, const SourceTopic& source, const Lineage& theirs) {
+void note_merged_fork(TopicState& next, const SourceTopic& source, const PromotionHistory& theirs) {
   if (source.state.history.forked_ids.empty()) return;
   std::vector<base::TopicId>& known = next.merge.merged_forks;
   for (const base::TopicId& id : authors_of(source.state, theirs)) {
@@ -113,7 +114,7 @@ void drop_notes_of_former_peers(TopicState& next) {
     });
   };
   std::erase_if(next.merge.fork_epochs, is_gone);
-  std::erase_if(next.merge.kin, is_gone);
+  std::erase_if(next.merge.shared_origins, is_gone);
 }
 
 // Releases before 0.9.0 note nothing in a fork, so only their batches tell what two forks share.
@@ -133,8 +134,8 @@ bool is_in_restored_term(const TopicState& state) {
 class Holdings {
  public:
   Holdings(const Situation& situation, const LocalTopic& local, const SourceTopic& source)
-      : own_(lineage_of(situation, local)),
-        theirs_(lineage_of(source)),
+      : own_(promotion_history_of(situation, local)),
+        theirs_(promotion_history_of(source)),
         peers_(peers_of(local.settings())),
         positions_(local.stored().merge.imported.value_or(Positions())) {
     for (const auto& [origin, ends] : local.stored().merge.claimed.value_or(Positions())) {
@@ -142,8 +143,8 @@ class Holdings {
     }
   }
 
-  [[nodiscard]] const Lineage& own() const { return own_; }
-  [[nodiscard]] const Lineage& theirs() const { return theirs_; }
+  [[nodiscard]] const PromotionHistory& own() const { return own_; }
+  [[nodiscard]] const PromotionHistory& theirs() const { return theirs_; }
   [[nodiscard]] const std::vector<Peer>& peers() const { return peers_; }
 
   [[nodiscard]] const Peer* peer_of(const Term& term) const {
@@ -195,7 +196,7 @@ class Holdings {
   }
 
   // The origins of the batches here that held_upto() rests on.
-  [[nodiscard]] std::vector<std::string> kin(base::ProducerId own_origin) const {
+  [[nodiscard]] std::vector<std::string> shared_origins(base::ProducerId own_origin) const {
     std::set<std::string> origins;
     bool shares_a_term = false;
     for (const Term& term : theirs_.terms()) {
@@ -212,8 +213,8 @@ class Holdings {
   }
 
  private:
-  // As Lineage::end_of(), for one of many partitions.
-  static std::optional<base::Offset> end_in(const Lineage& lineage, std::size_t place,
+  // As PromotionHistory::end_of(), for one of many partitions.
+  static std::optional<base::Offset> end_in(const PromotionHistory& lineage, std::size_t place,
                                             std::size_t partition) {
     base::Offset end = kEndless;
     for (std::size_t i = place + 1; i < lineage.terms().size(); ++i) {
@@ -224,8 +225,8 @@ class Holdings {
     return end;
   }
 
-  Lineage own_;
-  Lineage theirs_;
+  PromotionHistory own_;
+  PromotionHistory theirs_;
   std::vector<Peer> peers_;
   Positions positions_;
 };
@@ -273,7 +274,7 @@ std::optional<std::string> history_refusal(const Situation& situation, const Lin
            "promotion has not noted what it has from there: that needs moldau.version 3. Keep it "
            "with moldau topic fork, and replace it with an empty topic.";
   }
-  if (source_succeeds && !keeps_lineages(*situation.image)) {
+  if (source_succeeds && !stores_promotion_history(*situation.image)) {
     return "The source is a promoted mirror of a region that was merged here. To go on where that "
            "merge ended, run: moldau cluster features upgrade moldau.version=3";
   }
@@ -311,8 +312,8 @@ bool claim_former_terms(TopicState& next, const SourceTopic& source, const Holdi
 
 void note_imports(TopicState& next, const Situation& situation, const LocalTopic& topic,
                   const std::vector<const PartitionReport*>& reports) {
-  if (!keeps_lineages(*situation.image)) return;
-  const Lineage lineage = lineage_of(situation, topic);
+  if (!stores_promotion_history(*situation.image)) return;
+  const PromotionHistory lineage = promotion_history_of(situation, topic);
   // Of the time before the last promotion only the source could have told.
   const bool known =
       lineage.succession_of(0) != Succession::kPromoted || topic.stored().merge.imported;
@@ -349,14 +350,15 @@ std::expected<Offsets, Plan> first_checkpoint(TopicState& next, const Situation&
   const bool known = checkpoint.size() == local.partitions();
   while (!checkpoint.empty() && checkpoint.back() == base::Offset(0)) checkpoint.pop_back();
   if (!known || !can_store(checkpoint) ||
-      (keeps_lineages(*situation.image) && !claim_former_terms(next, source, holdings))) {
+      (stores_promotion_history(*situation.image) && !claim_former_terms(next, source, holdings))) {
     return no_merge(
         "The topics have a part of their history in common, and too many partitions or terms to "
         "note where it ends. Replace the promoted one with an empty topic.");
   }
   drop_notes_of_former_peers(next);
-  if (auto kin = holdings.kin(origin_id(situation.cluster_id, local.id())); !kin.empty()) {
-    next.merge.kin[source.id.to_string()] = std::move(kin);
+  if (auto shared_origins = holdings.shared_origins(origin_id(situation.cluster_id, local.id()));
+      !shared_origins.empty()) {
+    next.merge.shared_origins[source.id.to_string()] = std::move(shared_origins);
   }
   note_merged_fork(next, source, holdings.theirs());
   note_unknown_fork(next, local, source);
@@ -366,10 +368,10 @@ std::expected<Offsets, Plan> first_checkpoint(TopicState& next, const Situation&
   return checkpoint;
 }
 
-std::vector<base::ProducerId> kin_of(const LocalTopic& topic, const Peer& peer) {
+std::vector<base::ProducerId> shared_origins_of(const LocalTopic& topic, const Peer& peer) {
   std::vector<base::ProducerId> origins = {origin_id(peer.cluster_id, peer.topic_id)};
-  const auto noted = topic.stored().merge.kin.find(peer.topic_id.to_string());
-  if (noted == topic.stored().merge.kin.end()) return origins;
+  const auto noted = topic.stored().merge.shared_origins.find(peer.topic_id.to_string());
+  if (noted == topic.stored().merge.shared_origins.end()) return origins;
   for (const std::string& text : noted->second) {
     if (const auto origin = base::parse_integer(text)) origins.emplace_back(*origin);
   }

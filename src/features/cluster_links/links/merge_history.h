@@ -30,6 +30,7 @@ void note_imports(TopicState& next, const Situation& situation, const LocalTopic
 
 // Returns the ids of the origins whose batches the peer should have at their original offsets. The
 // first is the peer's own.
-[[nodiscard]] std::vector<base::ProducerId> kin_of(const LocalTopic& topic, const Peer& peer);
+[[nodiscard]] std::vector<base::ProducerId> shared_origins_of(const LocalTopic& topic,
+                                                              const Peer& peer);
 
 }  // namespace moldau::links

@@ -231,7 +231,7 @@ Plan plan_merge(const Situation& situation, const LinkSpec& link, const SourceTo
   if (!ruled.settings.empty()) {
     return {.state = wire::link_word::kStarting, .changes = {std::move(ruled)}};
   }
-  if (std::string abroad = replica_abroad(*situation.image, local); !abroad.empty()) {
+  if (std::string abroad = residency_violation(*situation.image, local); !abroad.empty()) {
     return {.state = wire::link_word::kRefused, .problem = std::move(abroad)};
   }
   if (link.is_on(wire::link_setting::kConflicts) && source.compacted()) {

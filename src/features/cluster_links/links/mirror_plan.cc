@@ -48,8 +48,8 @@ base::Timestamp no_newer_than(const SourceTopic& source, base::Timestamp time) {
 // The topic has missed all deletions of keys since the first term that it has not heard of.
 void note_missed_terms(TopicState& next, const Situation& situation, const LocalTopic& local,
                        const SourceTopic& source) {
-  const Lineage own = lineage_of(situation, local);
-  const Lineage theirs = lineage_of(source);
+  const PromotionHistory own = promotion_history_of(situation, local);
+  const PromotionHistory theirs = promotion_history_of(source);
   base::Timestamp since(0);
   for (const Term& term : theirs.terms() | std::views::reverse) {
     if (own.place_of(term.id)) break;
@@ -82,7 +82,7 @@ Plan create_mirror(const Situation& situation, const LinkSpec& link, const Sourc
                   .mirror = {.synced = no_newer_than(source, situation.now)}};
   take_settings(change, next, situation, link, nullptr, source);
   mark_if_table(next, source);
-  take_lineage(next, situation, nullptr, source);
+  take_promotion_history(next, situation, nullptr, source);
   take_chain(next, situation, nullptr, source);
   write_first_state(change, next);
   take_epochs(change, source);
@@ -93,7 +93,7 @@ Plan create_mirror(const Situation& situation, const LinkSpec& link, const Sourc
 Plan fail_back(const Situation& situation, const LinkSpec& link, const LocalTopic& local,
                const SourceTopic& source, const Offsets& boundary) {
   TopicState next = local.next_step(Saving{.boundary = boundary});
-  take_lineage(next, situation, &local, source);
+  take_promotion_history(next, situation, &local, source);
   take_chain(next, situation, &local, source);
   note_missed_terms(next, situation, local, source);
   next.mirror.notes_from = next.step;
@@ -140,7 +140,7 @@ Plan give_way(const Situation& situation, const LinkSpec& link, const LocalTopic
                           "back, and this one still takes writes. Merge the two, or keep this one "
                           "with moldau topic fork and delete it.");
   }
-  const std::string writer = lineage_of(source).last().writer;
+  const std::string writer = promotion_history_of(source).last().writer;
   const auto reader = local.stored().readers.find(writer);
   const bool merged_by_writer = reader != local.stored().readers.end() && reader->second.merges;
   if (const Offsets boundary = boundary_of(verdict); !boundary.empty() && !merged_by_writer) {
@@ -166,8 +166,8 @@ Plan give_way(const Situation& situation, const LinkSpec& link, const LocalTopic
 }
 
 // A copy counts as a later writer only for a link that has stored the order to follow it.
-Verdict verdict_for(const Situation& situation, const LinkSpec& link, const Lineage& own,
-                    const Lineage& theirs) {
+Verdict verdict_for(const Situation& situation, const LinkSpec& link, const PromotionHistory& own,
+                    const PromotionHistory& theirs) {
   Verdict verdict = verdict_on(own, theirs);
   const std::optional<std::string> order = order_to_follow(own, theirs);
   if (order && stored_link(*situation.image, link.name).contains(*order))
@@ -181,8 +181,8 @@ Plan two_writers(std::string_view why) {
 
 Plan compare_with_writer(const Situation& situation, const LinkSpec& link, const LocalTopic& local,
                          const SourceTopic& source) {
-  const Lineage own = lineage_of(situation, local);
-  const Lineage theirs = lineage_of(source);
+  const PromotionHistory own = promotion_history_of(situation, local);
+  const PromotionHistory theirs = promotion_history_of(source);
   const Verdict verdict = verdict_for(situation, link, own, theirs);
   const auto only_one_is_revoked_by = [&](const TopicState& state) {
     return comes_from_revoked(state, own) != comes_from_revoked(state, theirs);
@@ -367,7 +367,8 @@ std::optional<Plan> compare_with_mirror(const Situation& situation, const LinkSp
   if (!same_topic && config::is_filling(source.linked)) return wait_for_whole_source();
   // What the same source has sent beyond the boundary is of the later term, unless it has rewound.
   const Offsets boundary = boundary_of(verdict);
-  if (boundary.empty() || (same_topic && !has_rewound(source, lineage_of(situation, local)))) {
+  if (boundary.empty() ||
+      (same_topic && !has_rewound(source, promotion_history_of(situation, local)))) {
     return std::nullopt;
   }
   const auto reports = situation.reports->all_of(local);
@@ -384,8 +385,8 @@ std::optional<Plan> compare_with_mirror(const Situation& situation, const LinkSp
 Plan follow_source(const Situation& situation, const LinkSpec& link, const LocalTopic& local,
                    const SourceTopic& source) {
   const bool same_topic = local.has_source(source.id);
-  const Verdict verdict =
-      verdict_for(situation, link, lineage_of(situation, local), lineage_of(source));
+  const Verdict verdict = verdict_for(situation, link, promotion_history_of(situation, local),
+                                      promotion_history_of(source));
   if (auto plan = compare_with_mirror(situation, link, local, source, verdict, same_topic)) {
     return std::move(*plan);
   }
@@ -394,7 +395,7 @@ Plan follow_source(const Situation& situation, const LinkSpec& link, const Local
     if (!is_at_rest(source)) return;
     take_chain(next, situation, &local, source);
     // Another broker of the source may have told of a later term already.
-    if (verdict.action != Action::kStandBy) take_lineage(next, situation, &local, source);
+    if (verdict.action != Action::kStandBy) take_promotion_history(next, situation, &local, source);
   };
   const bool draining = local.state() == LinkState::kDraining;
   Change change = local.change();
@@ -424,7 +425,8 @@ Plan follow_source(const Situation& situation, const LinkSpec& link, const Local
 
 Plan leave_to_its_link(const Situation& situation, const LocalTopic& local,
                        const SourceTopic& source) {
-  const Verdict verdict = verdict_on(lineage_of(situation, local), lineage_of(source));
+  const Verdict verdict =
+      verdict_on(promotion_history_of(situation, local), promotion_history_of(source));
   return mirror_ends_in(
       wire::link_word::kStandby,
       "It is mirrored by the link " + std::string(local.link()) + "." +
@@ -458,7 +460,7 @@ wire::VisitSourceRequest::Topic visit_for(const metadata::Image& image, const Li
   if (!config::is_copying(local->state()) || local->link() != link.name ||
       !local->has_source(source.id)) {
     visit.reads_spared = true;
-    const Lineage lineage = Lineage::of(local->id(), local->stored(), "");
+    const PromotionHistory lineage = PromotionHistory::of(local->id(), local->stored(), "");
     // A mirror that rejoins a restored source may know a later term, and is not its successor.
     const bool follows = local->has_source(source.id) && (local->state() == LinkState::kSaving ||
                                                           local->state() == LinkState::kRewinding);
@@ -511,7 +513,7 @@ Plan plan_mirror(const Situation& situation, const LinkSpec& link, const SourceT
     Plan plan =
         with_end_of_compaction(follow_source(situation, link, *local, source), *local, situation);
     follow_epochs(plan, situation, *local, source);
-    std::string abroad = replica_abroad(*situation.image, *local);
+    std::string abroad = residency_violation(*situation.image, *local);
     if (abroad.empty() || !plan.changes.empty()) return plan;
     return mirror_ends_in(wire::link_word::kRefused, std::move(abroad));
   }

@@ -31,17 +31,18 @@ void read_note_word(CopyNote& note, char letter, std::vector<std::int64_t> numbe
     // A kind of a later release stops the link, and is not skipped.
     const bool known = all[0] >= 0 && all[0] <= std::to_underlying(StopKind::kLostByOldLeader);
     note.stop = Stop{.kind = known ? static_cast<StopKind>(all[0]) : StopKind::kLost,
-                     .from = Mark::from(all.subspan(3)),
-                     .to = Mark::from(all.subspan(3 + kMarkNumbers)),
+                     .from = BatchFingerprint::from(all.subspan(3)),
+                     .to = BatchFingerprint::from(all.subspan(3 + kMarkNumbers)),
                      .time = base::Timestamp(all[1]),
                      .own_end = third,
                      .suspected = all.back() == 1};
   } else if (letter == 'r' && all[0] > 0) {
-    note.rejoined = {.count = all[0], .from = Mark::from(all.subspan(2)), .own_end = second};
+    note.rejoined = {
+        .count = all[0], .from = BatchFingerprint::from(all.subspan(2)), .own_end = second};
   } else if (letter == 'k') {
     note.skips.push_back({all[0] == 1, second, third, base::Timestamp(all[3])});
   } else if (letter == 'l') {
-    note.last = Mark::from(all);
+    note.last = BatchFingerprint::from(all);
   } else if (letter == 'f' && all[0] > 0) {
     note.earlier_skips = all[0];
     note.earlier_skipped_offsets = all[1];
@@ -115,7 +116,7 @@ std::string CopyNote::text() const {
   if (earlier_skips > 0) {
     words += " f" + numbers_text({earlier_skips, earlier_skipped_offsets});
   }
-  if (last != Mark()) words += " l" + last.text();
+  if (last != BatchFingerprint()) words += " l" + last.text();
   if (!witness.mark.empty()) {
     words += " p" + numbers_text({witness.epoch.value()}) + ":" + witness.mark;
   }
@@ -214,7 +215,7 @@ Checkpoint Checkpoint::from(std::string_view text) {
   const std::vector<std::int64_t> numbers = numbers_in(text);
   if (numbers.size() < 3 || numbers[2] > INT32_MAX) return {};
   return {.rejoins = numbers[0],
-          .last = Mark::from(std::span(numbers).subspan(3)),
+          .last = BatchFingerprint::from(std::span(numbers).subspan(3)),
           .own_end = base::Offset(numbers[1]),
           .own_epoch = base::LeaderEpoch(static_cast<std::int32_t>(numbers[2]))};
 }

@@ -41,8 +41,8 @@ enum class StopKind : std::int8_t {
 struct Stop {
   StopKind kind = StopKind::kGap;
   // `from` and `to` bound the range that the local log lacks, or that the source has lost.
-  Mark from;
-  Mark to;
+  BatchFingerprint from;
+  BatchFingerprint to;
   base::Timestamp time{0};
   // If the source has lost records, the local offset below which all records from that source lie.
   base::Offset own_end{0};
@@ -88,7 +88,7 @@ struct CopyNote {
   // How often a merge has gone back after its source lost records, and where it last resumed.
   struct Rejoined {
     std::int64_t count = 0;
-    Mark from;
+    BatchFingerprint from;
     // Batches imported below this local offset say nothing about the source's current offsets.
     base::Offset own_end{0};
 
@@ -108,7 +108,7 @@ struct CopyNote {
   std::int64_t earlier_skips = 0;
   std::int64_t earlier_skipped_offsets = 0;
   // The fingerprint of the last copied batch, kept for when retention has emptied the mirror's log.
-  Mark last{};
+  BatchFingerprint last{};
   EpochWitness witness{};
 
   [[nodiscard]] std::string text() const;
@@ -149,7 +149,7 @@ inline constexpr std::size_t kCheckpointsInSetting = 128;
 struct Checkpoint {
   // The number of rejoins before this checkpoint. A rejoin invalidates all earlier checkpoints.
   std::int64_t rejoins = 0;
-  Mark last;
+  BatchFingerprint last;
   // The batches imported up to `last` lie below the local offset `own_end`. The local batch that
   // ends there has the leader epoch `own_epoch`.
   base::Offset own_end{0};

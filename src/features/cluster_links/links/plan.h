@@ -198,9 +198,9 @@ struct Visitor {
                                         bool may_alter);
 // Reports whether the VisitSource response includes the topic's end offsets, and so needs reports
 // from the partition leaders.
-[[nodiscard]] bool tells_ends(const LocalTopic& topic, bool compacted, bool merges);
-void answer_visit(const LocalTopic& topic, const Reports& reports,
-                  wire::VisitSourceResponse::Topic& answer);
+[[nodiscard]] bool response_needs_ends(const LocalTopic& topic, bool compacted, bool merges);
+void fill_visit_response(const LocalTopic& topic, const Reports& reports,
+                         wire::VisitSourceResponse::Topic& answer);
 // Reports whether `moldau link forget` at the source has cancelled that switchover attempt.
 [[nodiscard]] bool is_revoked(const TopicState& source, const Fence& attempt);
 // Returns the id of the term that the last switchover cancelled by `moldau link forget` would have
@@ -208,7 +208,7 @@ void answer_visit(const LocalTopic& topic, const Reports& reports,
 [[nodiscard]] std::string revoked_term_of(const TopicState& source);
 // Reports whether the promotion history contains revoked_term_of(source). That happens if the
 // mirror was already sealed when the source cancelled the switchover.
-[[nodiscard]] bool comes_from_revoked(const TopicState& source, const Lineage& lineage);
+[[nodiscard]] bool comes_from_revoked(const TopicState& source, const PromotionHistory& lineage);
 // Returns the change that removes the cluster from the topic's readers and peers, and lifts its
 // fence. Returns std::nullopt if the topic's state does not mention the cluster.
 [[nodiscard]] std::optional<Change> plan_forgetting(const LocalTopic& topic,

@@ -44,7 +44,7 @@ class LinkPlan : public testing::Test {
     partition.leader_epoch = base::LeaderEpoch(3);
     add(partition);
     add(wire::FeatureLevelRecord{.name = std::string(metadata::kMoldauVersionFeature),
-                                 .feature_level = metadata::kLineageLevel});
+                                 .feature_level = metadata::kPromotionHistoryLevel});
   }
 
   void add(wire::MetadataRecord record) {
@@ -66,7 +66,7 @@ class LinkPlan : public testing::Test {
     put(config::kLinkNameKey, link_.name);
     put(config::kLinkSourceKey, source_.id.to_string());
     put(config::kLinkTermKey, source_.id.to_string());
-    put(config::kLineageTermsKey, lineage_of(source_).text());
+    put(config::kLineageTermsKey, promotion_history_of(source_).text());
   }
   LocalTopic local() const { return {delta_.image(), *delta_.image().topic(id_numbered(1))}; }
 
@@ -88,7 +88,7 @@ class LinkPlan : public testing::Test {
 
   // The source has taken over from the topic with that id.
   void promote_source(const base::TopicId& former, const Offsets& starts) {
-    Lineage(Term{.id = former.to_string(), .writer = "former"})
+    PromotionHistory(Term{.id = former.to_string(), .writer = "former"})
         .followed_by({.id = source_.id.to_string() + "/3", .starts = starts})
         .store(source_.state, true);
     for (const auto& [key, value] : settings_of(source_.state)) source_.linked[key] = value;
@@ -248,7 +248,7 @@ TEST(UpstreamLag, IsAProblemOnlyIfItLasts) {
     upstream.links[0].topics[0].partitions.resize(1);
     wire::DescribeLinksResponse::Link told;
     told.topics.emplace_back().state_left.push_back({.reason = std::string(wire::kChainedMirror)});
-    tell_upstream(told, upstream);
+    describe_upstream_lag(told, upstream);
     return told.topics[0].problem;
   };
   EXPECT_EQ(problem_after(500), "");
@@ -268,7 +268,7 @@ TEST_F(LinkPlan, AWriterGivesWayNeitherToACopyNorToARevokedSwitchover) {
   promote_source(local().id(), {Offset(4)});
   const auto gives_way = [&] {
     const auto fence = plan_visit(local(), false, {.may_alter = true},
-                                  {.lineage = lineage_of(source_).as_claim().text()});
+                                  {.lineage = promotion_history_of(source_).as_claim().text()});
     EXPECT_EQ(fence.value_or(std::nullopt).has_value(), !mirror().changes.empty());
     EXPECT_EQ(mirror().problem.contains("two writers"), mirror().changes.empty());
     return mirror().state == said::kFailingBack;
@@ -373,7 +373,7 @@ TEST_F(LinkPlan, AWriterThatCannotFailBackIsFencedAndKeepsItsRecords) {
 
 TEST_F(LinkPlan, AVisitFencesAReplacedWriterOnlyWithTheRightToAlterIt) {
   promote_source(local().id(), {Offset(4)});
-  wire::VisitSourceRequest::Topic asked{.lineage = lineage_of(source_).text()};
+  wire::VisitSourceRequest::Topic asked{.lineage = promotion_history_of(source_).text()};
   const auto fences = [&](bool may_alter) {
     return plan_visit(local(), false, {.may_alter = may_alter}, asked).value_or(std::nullopt);
   };
@@ -391,7 +391,7 @@ TEST_F(LinkPlan, AMirrorGivesUpATailOnlyWhenItsSourceHasOrIsAnother) {
   promote_source(source_.id, {Offset(7)});
   report(9, 9);
   EXPECT_EQ(mirror().state, said::kMirroring);
-  set_at_source(config::kLineageRewoundKey, lineage_of(source_).last().id);
+  set_at_source(config::kLineageRewoundKey, promotion_history_of(source_).last().id);
   EXPECT_EQ(mirror().state, said::kFailingBack);
   set_at_source(config::kLineageRewoundKey, "");
   source_.id = id_numbered(3);
@@ -399,7 +399,7 @@ TEST_F(LinkPlan, AMirrorGivesUpATailOnlyWhenItsSourceHasOrIsAnother) {
   report(7, 7);
   store(mirror().changes.at(0));
   EXPECT_EQ(local().state(), LinkState::kMirror);
-  EXPECT_EQ(lineage_of(situation(), local()).terms().size(), 2U);
+  EXPECT_EQ(promotion_history_of(situation(), local()).terms().size(), 2U);
 }
 
 TEST_F(LinkPlan, AMirrorDoesNotFollowASourceThatLeadsBackToIt) {

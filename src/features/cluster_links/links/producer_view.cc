@@ -27,7 +27,7 @@ std::optional<base::Timestamp> time_of_promotion(const LocalTopic& topic) {
   if (!written || !state.history.promotion || state.history.promotion->term != state.history.parent)
     return std::nullopt;
   return state.history.promotion->own_time.value_or(
-      Lineage::of(topic.id(), state, "").last().began);
+      PromotionHistory::of(topic.id(), state, "").last().began);
 }
 
 bool has_had_other_writer(const LocalTopic& topic) {
@@ -77,7 +77,7 @@ WriterState::WriterState(const LocalTopic& topic)
 
 bool WriterState::is_moving(base::Timestamp now) const {
   if (state_ != config::LinkState::kMirror) return state_ != config::LinkState::kOpen;
-  return mirror_since_ && now - kTurnOfAddressMsMax < *mirror_since_;
+  return mirror_since_ && now - kRedirectMsMax < *mirror_since_;
 }
 
 bool WriterState::has_overtaken(base::Timestamp transaction_began, base::Timestamp now) const {
@@ -131,13 +131,13 @@ void add_offsets(txn::Past& past, const metadata::Image& image, const txn::Produ
   }
 }
 
-std::optional<TimeAway> last_time_away(const metadata::Image& image) {
-  std::optional<TimeAway> last;
+std::optional<RemoteWriterPeriod> last_remote_writer_period(const metadata::Image& image) {
+  std::optional<RemoteWriterPeriod> last;
   for (const LocalTopic& topic : linked_topics(image)) {
     if (topic.state() != config::LinkState::kOpen) continue;
     const TopicState& state = topic.stored();
     if (!state.mirror.since || !was_switched_over(topic)) continue;
-    const std::vector<Term> terms = Lineage::of(topic.id(), state, "").terms();
+    const std::vector<Term> terms = PromotionHistory::of(topic.id(), state, "").terms();
     if (terms.size() < 2 || (last && last->left >= *state.mirror.since)) continue;
     const base::Timestamp arrived = terms[terms.size() - 2].began;
     if (arrived > base::Timestamp(0))

@@ -13,7 +13,7 @@ namespace moldau::links {
 
 // For this long after becoming a mirror, a former writer expects that its clients are yet to be
 // redirected to the new writer.
-inline constexpr std::int64_t kTurnOfAddressMsMax = 900'000;
+inline constexpr std::int64_t kRedirectMsMax = 900'000;
 
 // The part of a topic's link state that the transaction coordinator checks for each transaction.
 class WriterState {
@@ -49,13 +49,14 @@ void add_offsets(txn::Past& past, const metadata::Image& image, const txn::Produ
 
 // A period in which another cluster wrote this cluster's topics, until a switchover of `link`
 // brought them back.
-struct TimeAway {
+struct RemoteWriterPeriod {
   std::string link;
   // When the local topics became mirrors, by this cluster's clock.
   base::Timestamp left;
   // When the other cluster became the writer, by its own clock.
   base::Timestamp arrived;
 };
-[[nodiscard]] std::optional<TimeAway> last_time_away(const metadata::Image& image);
+[[nodiscard]] std::optional<RemoteWriterPeriod> last_remote_writer_period(
+    const metadata::Image& image);
 
 }  // namespace moldau::links

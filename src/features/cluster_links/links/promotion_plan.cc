@@ -73,7 +73,7 @@ Change begin_term(const Situation& situation, const LocalTopic& topic) {
   next.source_rules.erase(next.link);
   if (next.link == kOwnCluster) next.link.clear();
   Change change = topic.change_to(next);
-  drop_bequeathed_cut(change, topic);
+  drop_copied_cut(change, topic);
   return change;
 }
 
@@ -173,15 +173,15 @@ std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topi
   const Offsets& boundary = saving.boundary;
   compacted = compacted || was_compared_as_table(saving) ||
               (saving.rejoins && has_compacted_tail(topic, *situation.reports, boundary));
-  Offsets cut;
+  Offsets truncate_to;
   std::vector<std::size_t> with_tail;
   for (std::size_t i = 0; i < reports.size(); ++i) {
-    cut.push_back(offset_at(boundary, i));
-    if (reports[i]->end <= cut.back()) continue;
+    truncate_to.push_back(offset_at(boundary, i));
+    if (reports[i]->end <= truncate_to.back()) continue;
     with_tail.push_back(i);
     // Compaction may have removed older values for the sake of the tail's.
-    if (compacted) cut.back() = base::Offset(0);
-    if (base::planted(base::PlantedBug::kTailKept)) cut.back() = reports[i]->end;
+    if (compacted) truncate_to.back() = base::Offset(0);
+    if (base::planted(base::PlantedBug::kTailKept)) truncate_to.back() = reports[i]->end;
   }
   if (!with_tail.empty()) {
     const auto lowered = compacted ? lower_boundary(topic, with_tail) : std::nullopt;
@@ -189,13 +189,13 @@ std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topi
     if (auto steps = await_side_topic(situation, topic, first, with_tail)) return std::move(*steps);
   }
   // No offset is above the boundary's, so this much fits. Rewinding::end_of() knows the rest.
-  if (!can_store(cut)) cut.resize(boundary.size());
+  if (!can_store(truncate_to)) truncate_to.resize(boundary.size());
   for (std::size_t i = 0; i < reports.size(); ++i) {
-    const bool truncates = offset_at(cut, i) < reports[i]->end;
+    const bool truncates = offset_at(truncate_to, i) < reports[i]->end;
     ASSERT(!truncates || std::ranges::binary_search(with_tail, i));
   }
-  TopicState next = topic.next_step(
-      Rewinding{.boundary = boundary, .cut = std::move(cut), .rejoins = saving.rejoins});
+  TopicState next = topic.next_step(Rewinding{
+      .boundary = boundary, .truncate_to = std::move(truncate_to), .rejoins = saving.rejoins});
   if (with_tail.empty()) return {topic.change_to(next)};
   next.mirror.filling = Filling::kAwaitsWholeSource;
   return {order_truncation(situation, topic, std::move(next))};
@@ -203,7 +203,7 @@ std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topi
 
 // A partition that is cut to nothing loses also what it had copied before a skipped gap, so it must
 // not go on behind that gap.
-void owe_from_cut(Change& change, const LocalTopic& topic) {
+void copy_from_truncation(Change& change, const LocalTopic& topic) {
   for (std::size_t i = 0; i < topic.partitions(); ++i) {
     const StoredNote stored = note_of(topic, topic.source_id(), i);
     const std::optional<base::Offset> end = truncation_of(topic, i);
@@ -222,7 +222,7 @@ std::vector<Change> mirror_again(const Situation& situation, const LocalTopic& t
   next.mirror.since = situation.now;
   next.history.tails.clear();
   std::vector<Change> steps = end_truncation(topic, reports, next);
-  if (!steps.empty()) owe_from_cut(steps.front(), topic);
+  if (!steps.empty()) copy_from_truncation(steps.front(), topic);
   return steps;
 }
 

@@ -69,8 +69,8 @@ void record_promotion(Change& change, const LocalTopic& topic, wire::LinkCommand
   topic.write(change, next);
 }
 
-void tell_promotion(DescribedTopic& told, const LocalTopic& topic, const TopicNote* note,
-                    const Offsets* fresh_ends) {
+void describe_promotion(DescribedTopic& told, const LocalTopic& topic, const TopicNote* note,
+                        const Offsets* fresh_ends) {
   told.step = topic.step();
   const bool promoted = told.state == wire::link_word::kPromoted;
   const Offsets* ends = fresh_ends == nullptr && note != nullptr ? &note->source_ends : fresh_ends;
@@ -108,8 +108,8 @@ void tell_promotion(DescribedTopic& told, const LocalTopic& topic, const TopicNo
   }
 }
 
-void tell_upstream(wire::DescribeLinksResponse::Link& told,
-                   const wire::DescribeLinksResponse& upstream) {
+void describe_upstream_lag(wire::DescribeLinksResponse::Link& told,
+                           const wire::DescribeLinksResponse& upstream) {
   namespace word = wire::link_word;
   std::map<base::TopicName, std::int64_t> lags;
   for (const auto& mirror : upstream.unlinked_mirrors) lags[mirror.topic] = -1;

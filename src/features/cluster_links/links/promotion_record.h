@@ -24,12 +24,12 @@ void record_promotion(Change& change, const LocalTopic& topic, wire::LinkCommand
 
 // Adds the facts about promotion to a topic's description `told`, whose state and partitions must
 // be filled in already. `note` and `fresh_ends` may be null.
-void tell_promotion(wire::DescribeLinksResponse::Topic& told, const LocalTopic& topic,
-                    const TopicNote* note, const Offsets* fresh_ends);
+void describe_promotion(wire::DescribeLinksResponse::Topic& told, const LocalTopic& topic,
+                        const TopicNote* note, const Offsets* fresh_ends);
 
 // Reports a problem in `told` for each mirror of a mirror whose source is behind its own source.
 // `upstream` is the source cluster's DescribeLinks response.
-void tell_upstream(wire::DescribeLinksResponse::Link& told,
-                   const wire::DescribeLinksResponse& upstream);
+void describe_upstream_lag(wire::DescribeLinksResponse::Link& told,
+                           const wire::DescribeLinksResponse& upstream);
 
 }  // namespace moldau::links

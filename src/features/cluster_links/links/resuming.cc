@@ -3,7 +3,7 @@
 namespace moldau::links {
 namespace {
 
-bool loss_stands(const Stop& stop, const Mark& last, const Shown& shown) {
+bool loss_stands(const Stop& stop, const BatchFingerprint& last, const SourcePartitionInfo& shown) {
   // After a second restore a rejoin at the stored offset would pass over new records.
   const bool lost_more = shown.end < stop.from.end ||
                          (shown.epoch_end >= base::Offset(0) && shown.epoch_end < stop.from.end);
@@ -15,7 +15,7 @@ bool loss_stands(const Stop& stop, const Mark& last, const Shown& shown) {
 
 ResumeStep next_step(const ResumeFacts& facts) {
   using enum ResumeStep;
-  const Shown& shown = facts.shown;
+  const SourcePartitionInfo& shown = facts.shown;
   if (facts.owed_from > facts.last.end) return kBeginAgain;
   if (shown.start < base::Offset(0) || shown.end < base::Offset(0)) return kWait;
   const Continuity found = judge_continuity(facts.last, shown);

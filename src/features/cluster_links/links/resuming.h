@@ -8,8 +8,8 @@ namespace moldau::links {
 
 struct ResumeFacts {
   // The last batch that was copied.
-  Mark last;
-  Shown shown;
+  BatchFingerprint last;
+  SourcePartitionInfo shown;
   // The stored CopyNote::owed_from.
   base::Offset owed_from{0};
   // The stored CopyNote::stop.

@@ -34,8 +34,8 @@ Offsets rejoin_floor_of(const LocalTopic& topic, std::string_view link) {
 }
 
 // Where the link goes on after the command that ends the stop of a loss.
-Mark rejoin_point(const Stop& stop, base::Offset floor) {
-  return is_loss(stop.kind) && stop.from.end < floor ? Mark{.end = floor} : stop.from;
+BatchFingerprint rejoin_point(const Stop& stop, base::Offset floor) {
+  return is_loss(stop.kind) && stop.from.end < floor ? BatchFingerprint{.end = floor} : stop.from;
 }
 
 Change skip_gaps(const LocalTopic& topic, std::string_view link) {
@@ -59,8 +59,8 @@ std::expected<Change, std::string> rejoin_source(const LocalTopic& topic, std::s
   for (const StoredNote& stored : notes_of(topic, link)) {
     const std::optional<Stop>& stop = stored.note.stop;
     const bool lost = stop && is_loss(stop->kind);
-    const Mark from =
-        lost ? rejoin_point(*stop, offset_at(floor, boundary.size())) : Mark{.end = kBeyondAnyLog};
+    const BatchFingerprint from = lost ? rejoin_point(*stop, offset_at(floor, boundary.size()))
+                                       : BatchFingerprint{.end = kBeyondAnyLog};
     boundary.push_back(from.end);
     // Without a common batch or epochs it is merely where the source's log begins.
     const bool proved = lost && (from.identifies() || !stored.note.epochs.empty());
@@ -187,8 +187,8 @@ std::string stop_text(const Stop& stop, std::string_view link, bool merges) {
          "moldau link rejoin " + std::string(link);
 }
 
-void tell_stops(wire::DescribeLinksResponse::Topic& told, const LocalTopic& topic,
-                std::string_view link) {
+void describe_stops(wire::DescribeLinksResponse::Topic& told, const LocalTopic& topic,
+                    std::string_view link) {
   const bool pulled = is_pulled_by(topic, link);
   const Offsets floor = rejoin_floor_of(topic, link);
   std::int32_t number = 0;

@@ -38,8 +38,8 @@ namespace moldau::links {
 
 // Adds the topic's stored stops and skipped ranges to its description `told`. If there is a stop,
 // it also sets the state and the problem.
-void tell_stops(wire::DescribeLinksResponse::Topic& told, const LocalTopic& topic,
-                std::string_view link);
+void describe_stops(wire::DescribeLinksResponse::Topic& told, const LocalTopic& topic,
+                    std::string_view link);
 
 // Returns the changes that skip the gaps at which the link has stopped or, if `rejoins` is true,
 // that rejoin a source which has lost records. They cover the `named` topics, or all topics if the

@@ -132,7 +132,7 @@ TEST_F(LinkStops, ASkipEndsOnlyAGapAndOldRangesAreCounted) {
     EXPECT_EQ(note(0).owed_from, Offset((i * 10) + 4));
   }
   wire::DescribeLinksResponse::Topic told;
-  tell_stops(told, local(), "eu");
+  describe_stops(told, local(), "eu");
   EXPECT_EQ(told.skipped.size(), kSkipsKeptMax);
   EXPECT_EQ(told.earlier_skips, 2);
   EXPECT_EQ(told.earlier_skipped_offsets, 8);
@@ -142,7 +142,7 @@ TEST_F(LinkStops, ASkipEndsOnlyAGapAndOldRangesAreCounted) {
 
 TEST_F(LinkStops, AFormerWriterSavesAllThatItTookSinceItLostRecords) {
   add(wire::FeatureLevelRecord{.name = std::string(metadata::kMoldauVersionFeature),
-                               .feature_level = metadata::kLineageLevel});
+                               .feature_level = metadata::kPromotionHistoryLevel});
   make_mirror();
   put(config::kLinkTermKey, source_.to_string());
   keep(0, {.stop = stop_between(StopKind::kLost, 10, 60)});
@@ -153,8 +153,8 @@ TEST_F(LinkStops, AFormerWriterSavesAllThatItTookSinceItLostRecords) {
   TopicState next = local().next_step(Open{});
   note_new_term(next, situation, local());
   store(local().change_to(next));
-  const Verdict verdict =
-      verdict_on(Lineage::of(source_, {}, ""), Lineage::of(id_, local().stored(), ""));
+  const Verdict verdict = verdict_on(PromotionHistory::of(source_, {}, ""),
+                                     PromotionHistory::of(id_, local().stored(), ""));
   EXPECT_EQ(verdict.boundary, (Offsets{Offset(10), Offset(4)}));
   EXPECT_EQ(local().get(config::kLinkEndsKey), "60,4");
 }
@@ -162,10 +162,10 @@ TEST_F(LinkStops, AFormerWriterSavesAllThatItTookSinceItLostRecords) {
 TEST_F(LinkStops, ProducersAreJudgedByTheOwnClockIfTheFormerWritersIsAhead) {
   using base::Timestamp;
   add(wire::FeatureLevelRecord{.name = std::string(metadata::kMoldauVersionFeature),
-                               .feature_level = metadata::kLineageLevel});
+                               .feature_level = metadata::kPromotionHistoryLevel});
   make_mirror();
   TopicState next = local().stored();
-  Lineage(Term{.id = id_.to_string()})
+  PromotionHistory(Term{.id = id_.to_string()})
       .followed_by({.id = source_.to_string() + "/1", .began = Timestamp(900)})
       .store(next, true);
   next.history.promotion = {.term = next.history.term};
@@ -183,7 +183,7 @@ TEST_F(LinkStops, ProducersAreJudgedByTheOwnClockIfTheFormerWritersIsAhead) {
 TEST_F(LinkStops, AMirrorThatRejoinsDoesNotFenceItsSource) {
   make_mirror();
   TopicState next = local().stored();
-  Lineage(Term{.id = source_.to_string()})
+  PromotionHistory(Term{.id = source_.to_string()})
       .followed_by({.id = id_.to_string() + "/1"})
       .store(next, true);
   store(local().change_to(next));
@@ -279,18 +279,18 @@ TEST_F(LinkStops, ATableThatRejoinsWithoutACommonBatchSavesAll) {
 
 TEST_F(LinkStops, AMergeRejoinsAPromotedMirrorBehindWhatItHadFromTheFormerWriter) {
   add(wire::FeatureLevelRecord{.name = std::string(metadata::kMoldauVersionFeature),
-                               .feature_level = metadata::kLineageLevel});
+                               .feature_level = metadata::kPromotionHistoryLevel});
   const Peer former{.link = "lost",
                     .cluster_id = "l",
                     .topic_id = base::TopicId(base::Uuid{.msb = 8, .lsb = 3}),
                     .checkpoint = {Offset(27), Offset(27)}};
   put(key_of_peer(former), texts::print(former));
-  const Lineage mirror(Term{.id = former.topic_id.to_string()});
+  const PromotionHistory mirror(Term{.id = former.topic_id.to_string()});
   const auto promoted_at = [&](std::int64_t first, std::int64_t second) {
     return mirror.followed_by(
         {.id = source_.to_string() + "/3", .starts = {Offset(first), Offset(second)}});
   };
-  const auto round = [&](const Lineage& lineage) {
+  const auto round = [&](const PromotionHistory& lineage) {
     SourceTopic source{.name = base::TopicName("bets"), .id = source_, .cluster_id = "c"};
     lineage.store(source.state, true);
     wire::ReportLinksResponse response;
@@ -307,7 +307,7 @@ TEST_F(LinkStops, AMergeRejoinsAPromotedMirrorBehindWhatItHadFromTheFormerWriter
         plan_merge({.image = &delta_.image(), .reports = &reports}, {.name = "eu"}, source, memory);
     for (const Change& change : plan.changes) store(change);
   };
-  const auto rejoins_at = [&](const Lineage& lineage, std::int64_t found) {
+  const auto rejoins_at = [&](const PromotionHistory& lineage, std::int64_t found) {
     for (const std::size_t i : {0U, 1U})
       keep(i, {.stop = stop_between(StopKind::kLost, found, 60)});
     round(lineage);
@@ -331,7 +331,7 @@ TEST_F(LinkStops, OnlySkipsOutliveFailingBack) {
       << "another source has epochs of its own";
   store(forced_step(local(), LinkState::kOpen));
   SourceTopic source{.name = base::TopicName("bets"), .id = source_};
-  Lineage(Term{.id = id_.to_string()})
+  PromotionHistory(Term{.id = id_.to_string()})
       .followed_by({.id = "next", .starts = {Offset(9)}})
       .store(source.state, true);
   store(plan_mirror({.image = &delta_.image()}, {.name = "eu"}, source).changes.at(0));

@@ -272,8 +272,8 @@ std::optional<Change> store_cuts(const metadata::Image& image, const LinkSpec& l
   return change;
 }
 
-std::vector<Change> bequeath_cuts(const metadata::Image& image, const LinkSpec& link,
-                                  Change& deletion) {
+std::vector<Change> copy_cuts_to_topics(const metadata::Image& image, const LinkSpec& link,
+                                        Change& deletion) {
   deletion.expected = pin_cut(image, link).expected;
   const std::string prefix(kBequeathedPrefix);
   std::vector<Change> changes;
@@ -297,7 +297,7 @@ std::vector<Change> bequeath_cuts(const metadata::Image& image, const LinkSpec& 
   return changes;
 }
 
-void drop_bequeathed_cut(Change& change, const LocalTopic& topic) {
+void drop_copied_cut(Change& change, const LocalTopic& topic) {
   replace_settings(change, topic.settings(), kBequeathedPrefix, {});
 }
 

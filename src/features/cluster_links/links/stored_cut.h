@@ -137,10 +137,10 @@ void end_retention_pause(Change& change, const metadata::Image& image, const Loc
                                                std::optional<base::Timestamp> time);
 // Returns the changes that copy each mirror's cut into the mirror's own settings, because deleting
 // a link deletes its stored cut. It also makes `deletion` fail if the cut changes in the meantime.
-[[nodiscard]] std::vector<Change> bequeath_cuts(const metadata::Image& image, const LinkSpec& link,
-                                                Change& deletion);
+[[nodiscard]] std::vector<Change> copy_cuts_to_topics(const metadata::Image& image,
+                                                      const LinkSpec& link, Change& deletion);
 // Makes `change` remove the cut that was copied into the topic's settings when its link was
 // deleted.
-void drop_bequeathed_cut(Change& change, const LocalTopic& topic);
+void drop_copied_cut(Change& change, const LocalTopic& topic);
 
 }  // namespace moldau::links

@@ -13,7 +13,7 @@ namespace moldau::links {
 namespace {
 
 bool is_copy_of_deleted(const SourceTopic& source, const config::DeletionNote& note) {
-  const Lineage theirs = lineage_of(source);
+  const PromotionHistory theirs = promotion_history_of(source);
   const auto earlier_terms = config::fields_of(note.earlier_terms, ',');
   if (const auto place = theirs.place_of(note.term)) {
     // After a later term the topic is another cluster's, and this one has only deleted its copy.
@@ -32,12 +32,12 @@ bool is_copy_of_deleted(const SourceTopic& source, const config::DeletionNote& n
 
 }  // namespace
 
-Lineage lineage_of(const Situation& situation, const LocalTopic& topic) {
-  return Lineage::of(topic.id(), topic.stored(), situation.cluster_id);
+PromotionHistory promotion_history_of(const Situation& situation, const LocalTopic& topic) {
+  return PromotionHistory::of(topic.id(), topic.stored(), situation.cluster_id);
 }
 
-Lineage lineage_of(const SourceTopic& source) {
-  return Lineage::of(source.id, source.state, source.cluster_id);
+PromotionHistory promotion_history_of(const SourceTopic& source) {
+  return PromotionHistory::of(source.id, source.state, source.cluster_id);
 }
 
 std::vector<base::TopicId> chain_behind(const SourceTopic& source) {
@@ -54,9 +54,9 @@ bool leads_to(const SourceTopic& source, std::string_view topic_id) {
   return std::ranges::count(chain_behind(source), topic_id, &base::TopicId::to_string) > 0;
 }
 
-bool has_rewound(const SourceTopic& source, const Lineage& mirror) {
+bool has_rewound(const SourceTopic& source, const PromotionHistory& mirror) {
   const std::string_view term = source.state.history.rewound;
-  return lineage_of(source).place_of(term) && !mirror.place_of(term);
+  return promotion_history_of(source).place_of(term) && !mirror.place_of(term);
 }
 
 void take_chain(TopicState& next, const Situation& situation, const LocalTopic* local,
@@ -67,7 +67,7 @@ void take_chain(TopicState& next, const Situation& situation, const LocalTopic* 
   if (fenced && (local == nullptr || fenced->by.copy_id != local->id() ||
                  fenced->by.cluster_id != situation.cluster_id))
     next.mirror.moved_to = fenced->by.cluster_id;
-  if (!keeps_lineages(*situation.image)) return;
+  if (!stores_promotion_history(*situation.image)) return;
   next.mirror.chain = chain_behind(source);
   // In a circle the chain would grow for ever.
   if (local != nullptr)
@@ -76,11 +76,11 @@ void take_chain(TopicState& next, const Situation& situation, const LocalTopic* 
   if (!next.mirror.chain.empty()) next.mirror.chain.insert(next.mirror.chain.begin(), source.id);
 }
 
-void take_lineage(TopicState& next, const Situation& situation, const LocalTopic* local,
-                  const SourceTopic& source) {
-  Lineage lineage = lineage_of(source);
-  if (local != nullptr) lineage = lineage.completed_by(lineage_of(situation, *local));
-  const bool whole = keeps_lineages(*situation.image);
+void take_promotion_history(TopicState& next, const Situation& situation, const LocalTopic* local,
+                            const SourceTopic& source) {
+  PromotionHistory lineage = promotion_history_of(source);
+  if (local != nullptr) lineage = lineage.completed_by(promotion_history_of(situation, *local));
+  const bool whole = stores_promotion_history(*situation.image);
   lineage.store(next, whole);
   next.history.lifted = source.state.history.lifted;
   next.history.forked_ids = source.state.history.forked_ids;
@@ -93,7 +93,7 @@ void take_lineage(TopicState& next, const Situation& situation, const LocalTopic
 }
 
 void note_new_term(TopicState& next, const Situation& situation, const LocalTopic& topic) {
-  const bool whole = keeps_lineages(*situation.image);
+  const bool whole = stores_promotion_history(*situation.image);
   const Offsets& ends = std::get<Closing>(topic.stored().phase).ends;
   Offsets starts = ends;
   // A source that has lost records has written others at their offsets. When it fails back it has
@@ -103,7 +103,7 @@ void note_new_term(TopicState& next, const Situation& situation, const LocalTopi
     const std::optional<Stop>& stop = notes[i].note.stop;
     if (stop && is_loss(stop->kind)) starts[i] = std::min(starts[i], stop->from.end);
   }
-  const Lineage before = lineage_of(situation, topic);
+  const PromotionHistory before = promotion_history_of(situation, topic);
   if (whole && next.history.promotion && before.last().began >= situation.now)
     next.history.promotion->own_time = situation.now;
   before
@@ -121,11 +121,12 @@ void note_new_term(TopicState& next, const Situation& situation, const LocalTopi
 
 void note_rewind(TopicState& next, const Situation& situation, const LocalTopic& topic) {
   next.history.rewound_epoch = std::ranges::max(leader_epochs_of(topic)).value();
-  if (!keeps_lineages(*situation.image)) return;
-  next.history.rewound = lineage_of(situation, topic).last().id;
+  if (!stores_promotion_history(*situation.image)) return;
+  next.history.rewound = promotion_history_of(situation, topic).last().id;
 }
 
-std::optional<std::string> order_to_follow(const Lineage& own, const Lineage& theirs) {
+std::optional<std::string> order_to_follow(const PromotionHistory& own,
+                                           const PromotionHistory& theirs) {
   const Term& copy = theirs.terms()[theirs.first_replaced()];
   if (theirs.first_replaced() == 0 || own.place_of(copy.id) ||
       verdict_on(own, theirs).action != Verdict::Action::kFailBack) {

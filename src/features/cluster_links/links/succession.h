@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "link_state/lineage.h"
+#include "link_state/promotion_history.h"
 #include "links/plan.h"
 
 namespace moldau::links {
@@ -21,8 +21,9 @@ inline constexpr std::size_t kChainLengthMax = 32;
 // because a source that rejects a VisitSource request for this reason gives no other sign of it.
 inline constexpr const char* kTwoWriters = "The topic has two writers: ";
 
-[[nodiscard]] Lineage lineage_of(const Situation& situation, const LocalTopic& topic);
-[[nodiscard]] Lineage lineage_of(const SourceTopic& source);
+[[nodiscard]] PromotionHistory promotion_history_of(const Situation& situation,
+                                                    const LocalTopic& topic);
+[[nodiscard]] PromotionHistory promotion_history_of(const SourceTopic& source);
 
 // Returns the ids of the topics upstream of the source, nearest first. The list is empty if the
 // source is the writer.
@@ -31,14 +32,15 @@ inline constexpr const char* kTwoWriters = "The topic has two writers: ";
 [[nodiscard]] bool leads_to(const SourceTopic& source, std::string_view topic_id);
 // Reports whether the source has truncated diverged records in a term that the promotion history
 // `mirror` does not have yet.
-[[nodiscard]] bool has_rewound(const SourceTopic& source, const Lineage& mirror);
+[[nodiscard]] bool has_rewound(const SourceTopic& source, const PromotionHistory& mirror);
 
-// take_chain() copies the source's upstream topics into a mirror's state `next`, and take_lineage()
-// copies the source's promotion history. `local` is null if the mirror does not exist yet.
+// take_chain() copies the source's upstream topics into a mirror's state `next`, and
+// take_promotion_history() copies the source's promotion history. `local` is null if the mirror
+// does not exist yet.
 void take_chain(TopicState& next, const Situation& situation, const LocalTopic* local,
                 const SourceTopic& source);
-void take_lineage(TopicState& next, const Situation& situation, const LocalTopic* local,
-                  const SourceTopic& source);
+void take_promotion_history(TopicState& next, const Situation& situation, const LocalTopic* local,
+                            const SourceTopic& source);
 
 // Appends this cluster's new term to the history in `next`. Call it in the step that completes a
 // promotion.
@@ -55,7 +57,8 @@ inline constexpr std::string_view kFollowsPrefix = "ledger.follows.";
 // Returns the key of the link setting that orders a failback (see kFollowsPrefix). Returns
 // std::nullopt unless `theirs` is the history of an independent copy to which `own` could fail
 // back.
-[[nodiscard]] std::optional<std::string> order_to_follow(const Lineage& own, const Lineage& theirs);
+[[nodiscard]] std::optional<std::string> order_to_follow(const PromotionHistory& own,
+                                                         const PromotionHistory& theirs);
 
 // Returns the advice for a topic whose promotion did not replace the former writer. `where` says
 // where it was promoted: "here" or "at the source".

@@ -43,7 +43,7 @@ void take_mirrored_settings(const std::vector<wire::VisitSourceResponse::Setting
 
 }  // namespace
 
-std::int64_t stamp_of(VisitAnswer answer, std::string_view terms) {
+std::int64_t stamp_of(VisitResponse answer, std::string_view terms) {
   answer.ends.clear();
   answer.stamp = 0;
   wire::VisitSourceResponse message;
@@ -99,7 +99,8 @@ config::Values Survey::settings_of(const Surveyed& topic) const {
   return values;
 }
 
-std::optional<VisitAnswer> VisitMemory::recall(const Question& question, base::Instant now) const {
+std::optional<VisitResponse> VisitMemory::recall(const Question& question,
+                                                 base::Instant now) const {
   const auto at = kept_.find(question.asked.name);
   if (at == kept_.end() || now >= at->second.until || at->second.question != question) {
     return std::nullopt;
@@ -107,7 +108,7 @@ std::optional<VisitAnswer> VisitMemory::recall(const Question& question, base::I
   return at->second.answer;
 }
 
-void VisitMemory::keep(Question question, VisitAnswer answer, base::Instant now) {
+void VisitMemory::keep(Question question, VisitResponse answer, base::Instant now) {
   kept_.erase(question.asked.name);
   const bool refused = answer.error_code != wire::ErrorCode::kNone;
   // A visit that has changed the topic may have more to do the next time.

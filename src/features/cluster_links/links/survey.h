@@ -20,7 +20,7 @@
 namespace moldau::links {
 
 using Surveyed = wire::VisitSourceResponse::Surveyed;
-using VisitAnswer = wire::VisitSourceResponse::Topic;
+using VisitResponse = wire::VisitSourceResponse::Topic;
 
 // A source ignores a survey request that asks for more parts than this.
 inline constexpr std::size_t kSurveyPartsMax = 1024;
@@ -30,7 +30,7 @@ inline constexpr std::size_t kSurveyPartsMax = 1024;
 // Returns a topic's stamp, which is never 0. It is a hash of the topic's VisitSource response
 // without the end offsets, and of `terms`, a text with everything else that affects how the request
 // is handled.
-[[nodiscard]] std::int64_t stamp_of(VisitAnswer answer, std::string_view terms);
+[[nodiscard]] std::int64_t stamp_of(VisitResponse answer, std::string_view terms);
 // Splits `topics` into one part for each entry of `digests`, which must not be empty. Returns the
 // parts whose digest differs from that entry.
 [[nodiscard]] std::vector<wire::VisitSourceResponse::Part> changed_parts(
@@ -72,16 +72,16 @@ class VisitMemory {
 
   // Returns the cached response, without end offsets. Returns std::nullopt if there is none for an
   // equal request, or if it has expired.
-  [[nodiscard]] std::optional<VisitAnswer> recall(const Question& question,
-                                                  base::Instant now) const;
-  void keep(Question question, VisitAnswer answer, base::Instant now);
+  [[nodiscard]] std::optional<VisitResponse> recall(const Question& question,
+                                                    base::Instant now) const;
+  void keep(Question question, VisitResponse answer, base::Instant now);
   // Drops the responses for the topics that are not in the survey.
   void keep_only(const Survey& survey);
 
  private:
   struct Kept {
     Question question;
-    VisitAnswer answer;
+    VisitResponse answer;
     base::Instant until;
   };
 

@@ -53,7 +53,7 @@ TEST(Survey, OwnSettingsLieOverTheDefaults) {
 }
 
 TEST(Survey, AStampCoversSettingsAndTermsButNoEnds) {
-  VisitAnswer answer;
+  VisitResponse answer;
   const std::int64_t plain = stamp_of(answer, "");
   EXPECT_NE(stamp_of(answer, "alters"), plain);
   answer.ends = {base::Offset(4)};
@@ -62,7 +62,7 @@ TEST(Survey, AStampCoversSettingsAndTermsButNoEnds) {
   EXPECT_NE(stamp_of(answer, ""), plain);
 }
 
-bool is_recalled(const VisitMemory::Question& question, const VisitAnswer& answer,
+bool is_recalled(const VisitMemory::Question& question, const VisitResponse& answer,
                  base::Duration later = 1s) {
   VisitMemory memory;
   memory.keep(question, answer, base::Instant());
@@ -71,7 +71,7 @@ bool is_recalled(const VisitMemory::Question& question, const VisitAnswer& answe
 
 TEST(VisitMemory, KeepsOnlyWhatARepeatedVisitWouldTellAgain) {
   VisitMemory::Question question{.stamp = 3};
-  VisitAnswer answer;
+  VisitResponse answer;
   EXPECT_FALSE(is_recalled(question, answer)) << "release 0.3.0 has responded";
   answer.stamp = 5;
   EXPECT_FALSE(is_recalled(question, answer)) << "the visit has changed the topic";
@@ -95,7 +95,7 @@ TEST(VisitMemory, AnotherQuestionOrStampIsAskedAndEndsAreNeverRepeated) {
   const VisitMemory::Question question{.stamp = 3};
   VisitMemory memory;
   memory.keep(question, {.ends = {base::Offset(4)}, .stamp = 3}, {});
-  EXPECT_EQ(memory.recall(question, {}), std::optional(VisitAnswer{.stamp = 3}));
+  EXPECT_EQ(memory.recall(question, {}), std::optional(VisitResponse{.stamp = 3}));
   EXPECT_FALSE(memory.recall({.stamp = 5}, {}));
   EXPECT_FALSE(memory.recall({.asked = {.copies = true}, .stamp = 3}, {}));
   EXPECT_FALSE(memory.recall({.stamp = 3, .table = config::Values()}, {}));

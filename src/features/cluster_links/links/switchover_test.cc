@@ -109,7 +109,7 @@ TEST_F(Switchovers, WhatAnOlderBrokerHasLeftStandingDoesNotCount) {
     store(change);
     wire::DescribeLinksResponse::Topic told;
     told.state = wire::link_word::kPromoted;
-    tell_promotion(told, local("a"), nullptr, nullptr);
+    describe_promotion(told, local("a"), nullptr, nullptr);
     return told.promoted_by;
   };
   Change seal = forced_step(local("a"), config::LinkState::kSealing);

@@ -59,8 +59,9 @@ std::optional<base::Offset> end_by_terms(base::LeaderEpoch requested, const Term
   }
   const bool rewound = requested <= facts.rewound_epoch;
   if (end != kOpenTermEnd) {
-    const base::Offset cut = log.end_offset_for(facts.rewound_epoch, facts.log_end).end_offset;
-    return rewound && cut != base::kNoOffset ? std::min(end, cut) : end;
+    const base::Offset truncated_at =
+        log.end_offset_for(facts.rewound_epoch, facts.log_end).end_offset;
+    return rewound && truncated_at != base::kNoOffset ? std::min(end, truncated_at) : end;
   }
   if (!facts.writes) {
     return rewound && requested < facts.leader_epoch ? std::nullopt : std::optional(end);

@@ -7,8 +7,8 @@
 #include "config/lineage_settings.h"
 #include "config/principal.h"
 #include "config/residency.h"
-#include "link_state/lineage.h"
 #include "link_state/linked_topic.h"
+#include "link_state/promotion_history.h"
 #include "links/checkpoints.h"
 #include "links/link_keys.h"
 #include "links/link_spec.h"
@@ -21,12 +21,12 @@ namespace {
 // The text is cut in two at its first line feed.
 void read_as_lineages(const std::string& text) {
   const std::size_t cut = text.find('\n');
-  const auto one = links::Lineage::parse(text.substr(0, cut));
-  const auto other = links::Lineage::parse(text.substr(cut + 1));
+  const auto one = links::PromotionHistory::parse(text.substr(0, cut));
+  const auto other = links::PromotionHistory::parse(text.substr(cut + 1));
   static_cast<void>(config::deletion_notes_of({{"id", text}}).size());
   if (!one || !other) return;
-  ASSERT(links::Lineage::parse(one->text()) == one);
-  ASSERT(links::Lineage::parse(one->completed_by(*other).text()).has_value());
+  ASSERT(links::PromotionHistory::parse(one->text()) == one);
+  ASSERT(links::PromotionHistory::parse(one->completed_by(*other).text()).has_value());
   ASSERT(links::verdict_on(*one, *one).action == links::Verdict::Action::kCopy);
   static_cast<void>(links::verdict_on(*one, *other).action);
 }
@@ -42,7 +42,7 @@ void read_as_state(const config::Values& settings) {
   if (state.unreadable.empty()) ASSERT(links::read_state(links::settings_of(state)) == state);
   // A mirror stores the lineage of its source.
   links::TopicState mirror;
-  links::Lineage::of({}, state, "c").followed_by({.id = "next"}).store(mirror, true);
+  links::PromotionHistory::of({}, state, "c").followed_by({.id = "next"}).store(mirror, true);
   ASSERT(links::read_state(links::settings_of(mirror)).unreadable.empty());
 }
 

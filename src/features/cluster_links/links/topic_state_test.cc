@@ -218,7 +218,7 @@ TEST_F(StoredLinkState, TheCutOfThousandsOfPartitionsIsStored) {
   const Offsets boundary(2'000, base::Offset(100'000'000'000'000));
   make({{"state", "saving"}, {"ends", config::offsets_text(boundary).value_or("")}}, 2'010);
   store(transition(0).at(0));
-  EXPECT_EQ(std::get<Rewinding>(state().phase).cut, boundary);
+  EXPECT_EQ(std::get<Rewinding>(state().phase).truncate_to, boundary);
   EXPECT_EQ(transition(0).size(), 1U);
 }
 

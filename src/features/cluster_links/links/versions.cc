@@ -34,9 +34,9 @@ class FromOffset final : public record::RecordChoice {
 
 // Appends what the choice keeps of the batch, if anything, and moves `offset` behind it.
 std::expected<void, std::string> add_chosen(const record::BatchView& batch,
-                                            record::RecordChoice& choice, const ImportTerms& terms,
-                                            base::Offset& offset, Judged& judged,
-                                            record::CodecContexts& contexts) {
+                                            record::RecordChoice& choice,
+                                            const ImportParameters& terms, base::Offset& offset,
+                                            Judged& judged, record::CodecContexts& contexts) {
   auto kept =
       record::filter_batch(batch, choice, {.delete_horizon = terms.delete_horizon}, contexts);
   if (!kept) return unreadable_batch(batch);
@@ -52,7 +52,7 @@ std::expected<void, std::string> add_chosen(const record::BatchView& batch,
 
 class LoserBatches {
  public:
-  LoserBatches(const ImportTerms& terms, record::CodecContexts& contexts)
+  LoserBatches(const ImportParameters& terms, record::CodecContexts& contexts)
       : terms_(&terms), contexts_(&contexts) {}
 
   // `lost`: offsets, in order.
@@ -92,7 +92,7 @@ class LoserBatches {
     builder_ = record::BatchBuilder({});
   }
 
-  const ImportTerms* terms_;
+  const ImportParameters* terms_;
   record::CodecContexts* contexts_;
   record::BatchBuilder builder_{{}};
   std::vector<record::StoredBatch> sealed_;
@@ -108,7 +108,7 @@ Version version_of(const record::BatchHeader& header, base::ProducerId holder) {
           .end = origin.end};
 }
 
-std::expected<Judged, std::string> take_all(const Batches& batches, const ImportTerms& terms,
+std::expected<Judged, std::string> take_all(const Batches& batches, const ImportParameters& terms,
                                             base::Offset imported,
                                             record::CodecContexts& contexts) {
   Judged judged;
@@ -208,7 +208,7 @@ std::expected<void, std::string> VersionWindow::scan(const Batches& batches, bas
 }
 
 std::expected<Judged, std::string> VersionWindow::judge(const Batches& imports,
-                                                        const ImportTerms& terms) {
+                                                        const ImportParameters& terms) {
   Judged judged;
   LoserBatches losers(terms, contexts_);
   for (const record::BatchView& batch : imports) {

@@ -39,7 +39,7 @@ struct Version {
 // order, so its version has the time 0.
 [[nodiscard]] Version version_of(const record::BatchHeader& header, base::ProducerId holder);
 
-struct ImportTerms {
+struct ImportParameters {
   base::ProducerId peer_origin;
   // The first offset to import from the peer's log. The first batch may begin before it.
   base::Offset from{0};
@@ -62,7 +62,7 @@ struct Judged {
 // Selects the imports for a merged topic without compaction: all batches that the peer's own
 // clients wrote and that end after the peer's offset `imported`.
 [[nodiscard]] std::expected<Judged, std::string> take_all(const Batches& batches,
-                                                          const ImportTerms& terms,
+                                                          const ImportParameters& terms,
                                                           base::Offset imported,
                                                           record::CodecContexts& contexts);
 
@@ -92,7 +92,7 @@ class VersionWindow {
   // Decides which records of `imports` win. The window must have scanned to the log end offset. It
   // assumes that the winners are then appended; if they are not, the caller must call forget().
   [[nodiscard]] std::expected<Judged, std::string> judge(const Batches& imports,
-                                                         const ImportTerms& terms);
+                                                         const ImportParameters& terms);
 
  private:
   class Choice;

@@ -2,7 +2,7 @@
 #include <limits>
 #include <utility>
 
-#include "link_state/lineage.h"
+#include "link_state/promotion_history.h"
 #include "links/epoch_plan.h"
 #include "links/former_table.h"
 #include "links/plan.h"
@@ -74,8 +74,8 @@ std::optional<Change> fence_if_replaced(const LocalTopic& topic, const Visitor& 
   if (!visitor.may_alter || topic.state() != config::LinkState::kOpen || topic.merged()) {
     return std::nullopt;
   }
-  const std::optional<Lineage> theirs = Lineage::parse(asked.lineage);
-  const Lineage own = Lineage::of(topic.id(), topic.stored(), "");
+  const std::optional<PromotionHistory> theirs = PromotionHistory::parse(asked.lineage);
+  const PromotionHistory own = PromotionHistory::of(topic.id(), topic.stored(), "");
   if (!theirs ||
       comes_from_revoked(topic.stored(), *theirs) != comes_from_revoked(topic.stored(), own))
     return std::nullopt;
@@ -92,9 +92,9 @@ std::optional<Change> fence_if_replaced(const LocalTopic& topic, const Visitor& 
 // A link of release 0.13.0 does not read which terms are spared. It would fail back if it were told
 // the lineage.
 bool is_spared_writer(const LocalTopic& topic, const wire::VisitSourceRequest::Topic& asked) {
-  const std::optional<Lineage> theirs = Lineage::parse(asked.lineage);
+  const std::optional<PromotionHistory> theirs = PromotionHistory::parse(asked.lineage);
   const Term last = theirs ? theirs->last() : Term{.id = asked.copy_id.to_string()};
-  const Lineage own = Lineage::of(topic.id(), topic.stored(), "");
+  const PromotionHistory own = PromotionHistory::of(topic.id(), topic.stored(), "");
   return last.topic_id() == asked.copy_id &&
          own.place_of(last.id).value_or(SIZE_MAX) < own.first_replaced();
 }
@@ -145,14 +145,14 @@ VisitPlanned plan_visit(const LocalTopic& topic, bool compacted, const Visitor& 
   return move_fence(topic, visitor, asked);
 }
 
-bool tells_ends(const LocalTopic& topic, bool compacted, bool merges) {
+bool response_needs_ends(const LocalTopic& topic, bool compacted, bool merges) {
   return merges ? compacted && topic.merged() : topic.state() == config::LinkState::kFenced;
 }
 
-void answer_visit(const LocalTopic& topic, const Reports& reports,
-                  wire::VisitSourceResponse::Topic& answer) {
+void fill_visit_response(const LocalTopic& topic, const Reports& reports,
+                         wire::VisitSourceResponse::Topic& answer) {
   answer.leader_epochs = leader_epochs_of(topic);
-  config::Values told = state_to_tell(topic.settings(), beginnings_of(topic));
+  config::Values told = state_to_send(topic.settings(), beginnings_of(topic));
   for (const std::string_view key : {config::kResidencyKey, kForkEpochKey}) {
     if (topic.settings().contains(key)) told.emplace(key, topic.get(key));
   }
@@ -181,7 +181,7 @@ std::string revoked_term_of(const TopicState& source) {
   return lifted->copy_id.to_string() + "/" + std::to_string(lifted->attempt + kStepsOfSwitchover);
 }
 
-bool comes_from_revoked(const TopicState& source, const Lineage& lineage) {
+bool comes_from_revoked(const TopicState& source, const PromotionHistory& lineage) {
   const std::string term = revoked_term_of(source);
   return !term.empty() && lineage.place_of(term);
 }

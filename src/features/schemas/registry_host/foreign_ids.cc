@@ -16,7 +16,7 @@ std::set<std::string> writing_clusters(const links::LocalTopic& topic, std::stri
   const links::TopicState& state = topic.stored();
   std::set<std::string> clusters;
   if (!state.link.empty() && state.link != links::kOwnCluster) {
-    const auto lineage = links::Lineage::of(topic.id(), state, own);
+    const auto lineage = links::PromotionHistory::of(topic.id(), state, own);
     for (const links::Term& term : lineage.terms()) clusters.insert(term.writer);
     clusters.emplace();
   }
@@ -32,7 +32,7 @@ bool has_untraced_writers(const metadata::Image& image, const links::TopicState&
     const metadata::Topic* topic = image.topic(id);
     if (topic == nullptr) continue;
     const links::LocalTopic original(image, *topic);
-    const auto lineage = links::Lineage::of(id, original.stored(), "");
+    const auto lineage = links::PromotionHistory::of(id, original.stored(), "");
     std::erase(untraced, id);
     for (const links::Term& term : lineage.terms()) std::erase(untraced, term.topic_id());
     for (const base::TopicId& former : original.stored().history.restored_ids)

@@ -21,15 +21,15 @@ IdsSeen parse_witness(const std::string& text, const std::string& identity) {
   std::istringstream in(text);
   int version = 0;
   std::int32_t highest = 0;
-  int doubt = 0;
+  int risk = 0;
   std::string written_as;
-  if (!(in >> version >> highest >> doubt >> written_as) || version != kWitnessVersion ||
-      doubt < 0 || doubt > std::to_underlying(IdsSeen::Doubt::kUncleanElection)) {
-    return {.doubt = IdsSeen::Doubt::kCopied};
+  if (!(in >> version >> highest >> risk >> written_as) || version != kWitnessVersion || risk < 0 ||
+      risk > std::to_underlying(IdsSeen::IdRisk::kUncleanElection)) {
+    return {.risk = IdsSeen::IdRisk::kCopied};
   }
   return {.highest = highest,
-          .doubt = written_as == identity ? static_cast<IdsSeen::Doubt>(doubt)
-                                          : IdsSeen::Doubt::kCopied};
+          .risk = written_as == identity ? static_cast<IdsSeen::IdRisk>(risk)
+                                         : IdsSeen::IdRisk::kCopied};
 }
 
 }  // namespace
@@ -79,7 +79,7 @@ rt::Task<rt::IoResult<void>> IdWitness::write() {
   const std::string identity = CO_TRY(co_await identity_of(fresh));
   const IdsSeen seen = seen_.value_or(IdsSeen());
   const std::string text = fmt::format("{} {} {} {}\n", kWitnessVersion, seen.highest,
-                                       static_cast<int>(seen.doubt), identity);
+                                       static_cast<int>(seen.risk), identity);
   CO_TRY(co_await disk.write_at(file, 0, base::as_bytes(text)));
   CO_TRY(co_await disk.sync(file));
   CO_TRY(co_await disk.rename(fresh, path_));

@@ -19,10 +19,10 @@ namespace moldau::broker {
 struct IdsSeen {
   // Why assigned ids may be missing, so that this broker must skip ids when it leads _schemas.
   // kCopied means that its files look restored or copied. The file stores these numbers.
-  enum class Doubt : std::uint8_t { kNone = 0, kCopied = 1, kUncleanElection = 2 };
+  enum class IdRisk : std::uint8_t { kNone = 0, kCopied = 1, kUncleanElection = 2 };
 
   std::int32_t highest = 0;
-  Doubt doubt = Doubt::kNone;
+  IdRisk risk = IdRisk::kNone;
 
   bool operator==(const IdsSeen&) const = default;
 };

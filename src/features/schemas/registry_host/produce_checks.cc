@@ -25,15 +25,15 @@ class PacedLookup {
   [[nodiscard]] SchemaLookup& lookup() const { return *lookup_; }
   [[nodiscard]] base::Instant now() const { return loop_->now(); }
 
-  rt::Task<std::expected<KnownSchemaPtr, std::string>> ask(SchemaJudge::Doubt doubt) {
+  rt::Task<std::expected<KnownSchemaPtr, std::string>> ask(SchemaJudge::PendingLookup pending) {
     if (now() < free_at_) co_await rt::sleep_until(*loop_, free_at_);
     if (now() < fails_until_) co_return std::unexpected(failure_);
     const base::Instant asked = now();
-    auto known = co_await lookup_->fetch(loop_, doubt.name);
+    auto known = co_await lookup_->fetch(loop_, pending.name);
     if (!known && now() - asked >= kLookupFailureHoldsFor) {
       failure_ = known.error();
       fails_until_ = now() + kLookupFailureHoldsFor;
-    } else if (!known || *known == nullptr || doubt.cached) {
+    } else if (!known || *known == nullptr || pending.cached) {
       free_at_ = std::max(free_at_, now()) + kPauseAfterFruitlessLookup;
     }
     co_return known;
@@ -59,25 +59,25 @@ class SchemaBatchCheck final : public BatchCheck {
   }
   void begin(bool on_loop) override { judge_.begin(on_loop); }
   [[nodiscard]] bool needs_worker() const override { return judge_.needs_worker(); }
-  [[nodiscard]] bool undecided() const override { return !judge_.doubts().empty(); }
+  [[nodiscard]] bool undecided() const override { return !judge_.pending_lookups().empty(); }
 
   rt::Task<std::expected<void, std::string>> fetch_missing(base::Instant deadline) override {
-    for (std::size_t i = 0; i < judge_.doubts().size(); ++i) {
-      const SchemaJudge::Doubt doubt = judge_.doubts()[i];
+    for (std::size_t i = 0; i < judge_.pending_lookups().size(); ++i) {
+      const SchemaJudge::PendingLookup pending = judge_.pending_lookups()[i];
       std::expected<KnownSchemaPtr, std::string> known =
           std::unexpected("The request's time has run out.");
-      if (i == 0 || leader_->now() < deadline) known = co_await leader_->ask(doubt);
+      if (i == 0 || leader_->now() < deadline) known = co_await leader_->ask(pending);
       // While the leader is away, the cache offers again what it had before.
-      if (!known && judge_.recall(doubt.name, leader_->now())) continue;
+      if (!known && judge_.recall(pending.name, leader_->now())) continue;
       if (!known) {
         co_return std::unexpected(
             fmt::format("The topic demands schemas, and the registry has not told about {}: {}",
-                        serde::describe(doubt.name), known.error()));
+                        serde::describe(pending.name), known.error()));
       }
-      judge_.learn(doubt.name, *known);
+      judge_.learn(pending.name, *known);
       if (*known == nullptr) break;
     }
-    judge_.close_doubts();
+    judge_.clear_pending_lookups();
     judge_.note_passing(*this);
     co_return std::expected<void, std::string>();
   }

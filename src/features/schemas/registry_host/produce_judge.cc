@@ -75,8 +75,8 @@ bool SchemaJudge::recall(const serde::SchemaName& name, base::Instant now) {
   Named& named = *std::ranges::find(named_, name, &Named::name);
   if (named.known != nullptr) return false;
   named.known = lookup_->cached(name, now);
-  named.doubted = named.known == nullptr;
-  return !named.doubted;
+  named.is_pending = named.known == nullptr;
+  return !named.is_pending;
 }
 
 bool SchemaJudge::judge(Side& side, base::Bytes bytes, const record::CheckedRecord& record) {
@@ -100,7 +100,7 @@ bool SchemaJudge::judge(Side& side, base::Bytes bytes, const record::CheckedReco
   }
   if (named->known != nullptr) return judge_named(side, *named, *framed);
   if (!named->from_leader) {
-    doubt(*named);
+    add_pending_lookup(*named);
     return true;
   }
   return refuse(
@@ -134,7 +134,7 @@ bool SchemaJudge::judge_named(Side& side, Named& named, const serde::Framed& fra
     const std::string subject = subject_of(side, type);
     if (!has_subject(known, subject)) {
       if (!named.from_leader) {
-        doubt(named);
+        add_pending_lookup(named);
         return true;
       }
       return refuse(
@@ -190,9 +190,9 @@ std::string SchemaJudge::detail_of(const Named& named, const serde::Error& error
              : "the reason is left out, because that schema has other ACLs than the topic.";
 }
 
-void SchemaJudge::doubt(Named& named) {
-  if (std::exchange(named.doubted, true)) return;
-  doubts_.push_back({.name = named.name, .cached = named.known != nullptr});
+void SchemaJudge::add_pending_lookup(Named& named) {
+  if (std::exchange(named.is_pending, true)) return;
+  pending_lookups_.push_back({.name = named.name, .cached = named.known != nullptr});
 }
 
 bool SchemaJudge::refuse(std::string why) {

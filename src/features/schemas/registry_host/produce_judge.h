@@ -48,25 +48,27 @@ class SchemaJudge {
   // Tells `check` which records are valid by their schema id alone.
   void note_passing(record::RecordCheck& check) const;
 
-  struct Doubt {
+  struct PendingLookup {
     serde::SchemaName name;
     bool cached = false;  // The cache has the schema, but not under the required subject.
   };
   // Returns the schemas for which the leader must be asked, in the order of the records.
-  [[nodiscard]] const std::vector<Doubt>& doubts() const { return doubts_; }
+  [[nodiscard]] const std::vector<PendingLookup>& pending_lookups() const {
+    return pending_lookups_;
+  }
   // Stores the leader's response to a lookup. `known` is null if the schema does not exist.
   void learn(const serde::SchemaName& name, KnownSchemaPtr known);
   // Looks in the cache again for a schema that was missing, and returns true if it is there now.
   [[nodiscard]] bool recall(const serde::SchemaName& name, base::Instant now);
   // Clears the pending lookups before the next pass over the batch. Call it when all are resolved,
   // or when one schema does not exist: that rejects the batch, whatever the other lookups yield.
-  void close_doubts() { doubts_.clear(); }
+  void clear_pending_lookups() { pending_lookups_.clear(); }
 
  private:
   struct Named {
     serde::SchemaName name;
     KnownSchemaPtr known;
-    bool doubted = false;
+    bool is_pending = false;
     bool from_leader = false;
   };
   struct Side {
@@ -89,7 +91,7 @@ class SchemaJudge {
   [[nodiscard]] std::string subject_of(const Side& side, std::string_view type) const;
   [[nodiscard]] bool may_quote(const Named& named) const;
   [[nodiscard]] std::string detail_of(const Named& named, const serde::Error& error) const;
-  void doubt(Named& named);
+  void add_pending_lookup(Named& named);
   [[nodiscard]] bool refuse(std::string why);
 
   std::string_view topic_;
@@ -102,7 +104,7 @@ class SchemaJudge {
   Side key_;
   Side value_;
   std::vector<Named> named_;
-  std::vector<Doubt> doubts_;
+  std::vector<PendingLookup> pending_lookups_;
   std::string objection_;
   std::string scratch_;
 };

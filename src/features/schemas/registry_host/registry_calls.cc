@@ -164,7 +164,7 @@ rt::Task<RegistryReply> RegistryLeader::change(Visit visit) {
     if (!co_await wait_for_replay(visit, end)) co_return not_ready(visit);
     registry::Outcome outcome = co_await decide(visit);
     reply = reply_of(*visit.shard, *visit.question, outcome);
-    if (reply.fate == Fate::kDecided && !outcome.records.empty()) {
+    if (reply.fate == CallStatus::kDecided && !outcome.records.empty()) {
       if (!lasts(visit.term) || replayed_ != end || partition_->replica()->log_end() != end ||
           !read_only().empty()) {
         co_return not_done("The topic _schemas has changed meanwhile.");

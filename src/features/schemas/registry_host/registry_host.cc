@@ -59,15 +59,15 @@ std::optional<RegistryReply> lacks_right(const ApiContext& shard, const RequestC
 
 void leave_traces(ApiContext& shard, const RequestContext& context,
                   const RegistryQuestion& question, const RegistryReply& reply) {
-  if (reply.fate == Fate::kDeniedSubject && !reply.subjects.empty()) {
+  if (reply.fate == CallStatus::kDeniedSubject && !reply.subjects.empty()) {
     static_cast<void>(lacks_right(shard, context, Right::kDescribe, reply.subjects.front()));
-  } else if (reply.fate == Fate::kDeniedCluster) {
+  } else if (reply.fate == CallStatus::kDeniedCluster) {
     static_cast<void>(lacks_right(shard, context, Right::kAlterCluster, {}));
   }
   AdminChanges changes;
   if (!reply.change.empty()) {
     changes.add(reply.change);
-  } else if (reply.fate == Fate::kUnknown) {
+  } else if (reply.fate == CallStatus::kUnknown) {
     changes.add("asked the schema registry to " + question.method + " " + question.target);
     changes.mark_unconfirmed();
   } else {

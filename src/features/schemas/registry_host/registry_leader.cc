@@ -166,7 +166,7 @@ rt::Task<std::expected<void, std::string>> RegistryLeader::follow(std::uint64_t 
     load_error_.clear();
     // A log that has a record of its own no longer goes on from the store.
     const bool defers =
-        may_be_behind_store() && !change_waits_ && seen_.doubt == IdsSeen::Doubt::kCopied;
+        may_be_behind_store() && !change_waits_ && seen_.risk == IdsSeen::IdRisk::kCopied;
     if (at == partition_->replica()->log_end() && ids_need_record() && !defers) record_ids();
     report();
     progress_.notify_all();
@@ -182,7 +182,7 @@ rt::Task<> RegistryLeader::consult_witness() {
   seen_ = co_await rt::call(replicas_->loop(), witness.loop(), witness.seen());
   if (!std::exchange(elected_uncleanly_, false)) co_return;
   // The skip may have to wait for other replicas, and this broker may restart meanwhile.
-  co_await tell_witness({.highest = seen_.highest, .doubt = IdsSeen::Doubt::kUncleanElection});
+  co_await tell_witness({.highest = seen_.highest, .risk = IdsSeen::IdRisk::kUncleanElection});
 }
 
 rt::Task<> RegistryLeader::tell_witness(IdsSeen seen) {
@@ -195,7 +195,7 @@ rt::Task<> RegistryLeader::note_replayed_ids() {
   const std::int32_t highest = state_->ids().highest;
   const bool has_skipped = skipped_to_ > 0 && highest >= skipped_to_;
   co_await tell_witness({.highest = std::max(seen_.highest, highest),
-                         .doubt = has_skipped ? IdsSeen::Doubt::kNone : seen_.doubt});
+                         .risk = has_skipped ? IdsSeen::IdRisk::kNone : seen_.risk});
 }
 
 std::expected<void, std::string> RegistryLeader::replay(const coord::LoadedRecord& loaded) {
@@ -260,8 +260,8 @@ std::string RegistryLeader::promotion() const {
 std::string_view RegistryLeader::reason_to_skip() const {
   const std::string promoted = promotion();
   if (!promoted.empty() && promoted != state_->ids().promotion) return "was promoted from a mirror";
-  if (seen_.doubt == IdsSeen::Doubt::kUncleanElection) return "had an unclean election";
-  if (seen_.doubt == IdsSeen::Doubt::kCopied) {
+  if (seen_.risk == IdsSeen::IdRisk::kUncleanElection) return "had an unclean election";
+  if (seen_.risk == IdsSeen::IdRisk::kCopied) {
     return "is led by a broker whose files look restored or copied";
   }
   if (ends_in_earlier_era(*partition_, *replicas_->image()))

@@ -11,14 +11,14 @@ RegistryReply refused_call(registry::Code code, std::string message) {
 
 RegistryReply not_done(std::string why) {
   RegistryReply reply = refused_call(registry::Code::kNoLeader, std::move(why));
-  reply.fate = Fate::kNotDone;
+  reply.fate = CallStatus::kNotDone;
   return reply;
 }
 
 RegistryReply outcome_unknown(const std::string& why) {
   RegistryReply reply =
       refused_call(registry::Code::kTimedOut, why + " The change may or may not have been made.");
-  reply.fate = Fate::kUnknown;
+  reply.fate = CallStatus::kUnknown;
   return reply;
 }
 
@@ -32,7 +32,7 @@ bool sees_subject(const ApiContext& shard, const RegistryQuestion& question,
 RegistryReply reply_of(const ApiContext& shard, const RegistryQuestion& question,
                        registry::Outcome& outcome) {
   const auto sees = [&](const std::string& one) { return sees_subject(shard, question, one); };
-  const auto denied = [](Fate fate, std::string message, std::vector<std::string> subjects) {
+  const auto denied = [](CallStatus fate, std::string message, std::vector<std::string> subjects) {
     RegistryReply reply = refused_call(registry::Code::kDenied, std::move(message));
     reply.fate = fate;
     reply.subjects = std::move(subjects);
@@ -40,13 +40,13 @@ RegistryReply reply_of(const ApiContext& shard, const RegistryQuestion& question
   };
   // Ids are easy to guess, so knowing one is no right.
   if (!outcome.sees_one_of.empty() && std::ranges::none_of(outcome.sees_one_of, sees)) {
-    return denied(Fate::kDeniedSubject,
+    return denied(CallStatus::kDeniedSubject,
                   "Reading a schema needs Describe on the topic of one of its subjects.",
                   {outcome.sees_one_of.front()});
   }
   if (const auto hidden = std::ranges::find_if_not(outcome.sees_all_of, sees);
       hidden != outcome.sees_all_of.end()) {
-    return denied(Fate::kDeniedSubject,
+    return denied(CallStatus::kDeniedSubject,
                   "The reference to subject '" + *hidden + "' needs Describe on the topic " +
                       std::string(registry::topic_of(*hidden)) + ".",
                   {*hidden});
@@ -54,7 +54,7 @@ RegistryReply reply_of(const ApiContext& shard, const RegistryQuestion& question
   if (outcome.alters_cluster && question.caller &&
       !shard.authorizer().allows(*question.caller, Operation::kAlter, ResourceType::kCluster,
                                  kClusterResource)) {
-    return denied(Fate::kDeniedCluster,
+    return denied(CallStatus::kDeniedCluster,
                   "The mode IMPORT needs Alter on the cluster, because all subjects share the ids.",
                   {});
   }

@@ -29,7 +29,7 @@ struct RegistryQuestion {
 };
 
 // How a call ended. The numbers are sent between brokers, and are frozen.
-enum class Fate : std::int8_t {
+enum class CallStatus : std::int8_t {
   kDecided = 0,
   kNotDone = 1,        // The call had no effect, and may be retried.
   kUnknown = 2,        // The call's records may still be committed.
@@ -39,11 +39,13 @@ enum class Fate : std::int8_t {
 
 struct RegistryReply {
   registry::Response response;
-  Fate fate = Fate::kDecided;
+  CallStatus fate = CallStatus::kDecided;
   std::string change = {};  // Describes the committed change for the audit trail.
   std::vector<std::string> subjects = {};
 
-  [[nodiscard]] bool failed() const { return fate == Fate::kNotDone || fate == Fate::kUnknown; }
+  [[nodiscard]] bool failed() const {
+    return fate == CallStatus::kNotDone || fate == CallStatus::kUnknown;
+  }
 };
 
 [[nodiscard]] RegistryReply refused_call(registry::Code code, std::string message);

@@ -76,15 +76,15 @@ rt::Task<RegistryReply> RegistryRouter::ask(const RegistryQuestion* question,
   bool unknown = false;
   for (base::Duration pause = kRegistryPauseMin;; pause = std::min(2 * pause, kRegistryPauseMax)) {
     RegistryReply reply = co_await attempt(question);
-    unknown = unknown || reply.fate == Fate::kUnknown;
+    unknown = unknown || reply.fate == CallStatus::kUnknown;
     const bool is_last = !reply.failed() || (unknown && !question->call.may_repeat()) ||
                          loop.now() + pause >= deadline ||
                          (question->caller && question->caller->peer_gone.stop_requested());
     if (!is_last && co_await rt::sleep_for(loop, pause, rt::StopToken(stop_))) continue;
-    if (unknown && reply.fate == Fate::kNotDone) {
+    if (unknown && reply.fate == CallStatus::kNotDone) {
       co_return outcome_unknown(registry::message_of(reply.response));
     }
-    if (unknown && reply.change.empty()) reply.fate = Fate::kUnknown;
+    if (unknown && reply.change.empty()) reply.fate = CallStatus::kUnknown;
     co_return reply;
   }
 }
@@ -136,7 +136,7 @@ rt::Task<RegistryReply> RegistryRouter::without_topic(const RegistryQuestion* qu
                              circumstances);
   });
   RegistryReply reply = reply_of(*shard_, *question, outcome);
-  if (reply.fate != Fate::kDecided || outcome.records.empty()) co_return reply;
+  if (reply.fate != CallStatus::kDecided || outcome.records.empty()) co_return reply;
   const std::string why = co_await rt::call(loop, broker.loop0(), create_schemas_topic(&broker));
   co_return not_done(why.empty() ? "The topic _schemas is being created."
                                  : "The topic _schemas cannot be created: " + why);
@@ -170,7 +170,7 @@ rt::Task<RegistryReply> RegistryRouter::forward_to(base::BrokerId leader,
       bill->add(std::chrono::nanoseconds(response->busy_ns));
     co_return RegistryReply{
         .response = {.status = response->status, .body = std::string(response->body.text())},
-        .fate = static_cast<Fate>(response->fate),
+        .fate = static_cast<CallStatus>(response->fate),
         .change = std::move(response->change),
         .subjects = std::move(response->subjects)};
   }

@@ -80,7 +80,7 @@ rt::Task<Outcome<void>> step_beyond(broker::BrokerServices* node, broker::ImageP
                                     objects::Limit limit) {
   // A step vouches for the brokers that have moved, and this may be one of them.
   const bool unvouched =
-      tier_of(*node).tenure().is_held && metadata::doubt_of(*image) != metadata::kHeldDoubt;
+      tier_of(*node).ownership().is_held && metadata::doubt_of(*image) != metadata::kHeldDoubt;
   if (unvouched) co_return Outcome<void>();
   const broker::EraChain eras(*node, limit);
   co_return outcome_of(co_await eras.step_beyond(image));
@@ -143,11 +143,13 @@ rt::Task<std::vector<std::int32_t>> add_groups(broker::BrokerServices* node, bro
 
 }  // namespace
 
-rt::Task<Outcome<NewestBackup>> own_backup(broker::BrokerServices* node, Shelf* shelf) {
+rt::Task<Outcome<NewestBackup>> own_backup(broker::BrokerServices* node,
+                                           BackupFolder* backup_folder) {
   if (!co_await broker::catch_up(node)) co_return no_newest_metadata(*node);
-  NewestBackup none{.life = shelf->lives().empty() ? 1 : shelf->lives().rbegin()->first + 1};
-  for (const auto& [life, numbers] : shelf->lives() | std::views::reverse) {
-    NewestBackup found = CO_TRY(co_await shelf->newest(life));
+  NewestBackup none{
+      .life = backup_folder->lives().empty() ? 1 : backup_folder->lives().rbegin()->first + 1};
+  for (const auto& [life, numbers] : backup_folder->lives() | std::views::reverse) {
+    NewestBackup found = CO_TRY(co_await backup_folder->newest(life));
     if (found.backup && continues(*found.backup, *node->image(), node->image_offset())) {
       co_return found;
     }
@@ -227,11 +229,11 @@ rt::Task<> BackupWriter::keep_writing() {
 rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> BackupWriter::write_once(
     objects::Limit limit, bool if_changed) {
   CO_TRY(co_await check_store(node_, limit));
-  Shelf shelf(node_->loop0(), tier_of(*node_).store(), node_->cluster_id(), limit);
-  CO_TRY(co_await shelf.list());
+  BackupFolder backup_folder(node_->loop0(), tier_of(*node_).store(), node_->cluster_id(), limit);
+  CO_TRY(co_await backup_folder.list());
   const base::Timestamp time = node_->loop0().wall_now();
   const auto quorum_epoch = node_->raft().leader_and_epoch().epoch;
-  NewestBackup last = CO_TRY(co_await own_backup(node_, &shelf));
+  NewestBackup last = CO_TRY(co_await own_backup(node_, &backup_folder));
   if (last.backup || last.damaged.empty()) {
     new_life_at_.reset();
   } else {
@@ -241,7 +243,7 @@ rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> BackupWriter::write_
   }
   // The metadata of a deposed controller is older than the last backup too. The comparison is not
   // repeated after the barrier: a cluster that has gone back could reach that backup's offset.
-  if (!last.backup && !shelf.lives().empty()) {
+  if (!last.backup && !backup_folder.lives().empty()) {
     if (!co_await broker::pass_metadata_barrier(node_)) co_return no_newest_metadata(*node_);
     if (node_->raft().leader_and_epoch().epoch != quorum_epoch) co_return std::nullopt;
   }
@@ -268,8 +270,9 @@ rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> BackupWriter::write_
       });
   if (!stays) {
     CO_TRY(co_await step_beyond(node_, image, limit));
-    const bool held = tier_of(*node_).tenure().is_held;
-    if (!CO_TRY(co_await shelf.append(last.life, std::move(backup), held))) co_return std::nullopt;
+    const bool held = tier_of(*node_).ownership().is_held;
+    if (!CO_TRY(co_await backup_folder.append(last.life, std::move(backup), held)))
+      co_return std::nullopt;
   }
   if (stays && silent.empty()) tier_of(*node_).counters().backed_up = time;
   cuts_ = std::move(renewed);

@@ -15,7 +15,7 @@
 #include "apis/health.h"
 #include "apis/metric_family.h"
 #include "backup/backup_cuts.h"
-#include "backup/shelf.h"
+#include "backup/backup_folder.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
 
@@ -23,7 +23,8 @@ namespace moldau::backup {
 
 // Returns the newest backup that this cluster has written. The folder must have been listed. If
 // there is no such backup, the result's `life` is the next unused backup generation.
-rt::Task<Outcome<NewestBackup>> own_backup(broker::BrokerServices* node, Shelf* shelf);
+rt::Task<Outcome<NewestBackup>> own_backup(broker::BrokerServices* node,
+                                           BackupFolder* backup_folder);
 
 // Returns when the backup's oldest group offsets were read, which are those of the coordinator that
 // has not responded for longest. 0 means never.

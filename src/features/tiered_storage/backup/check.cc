@@ -246,7 +246,7 @@ rt::Task<objects::Result<void>> Check::check_partition(Subject* subject, const G
     CO_TRY(co_await check_part(subject, &stored.manifest, part));
   }
   if (!job_->stopped()) cover(*subject, stored.manifest.end, stored.manifest.end);
-  tell_holes(*job_, subject->name, subject->holes);
+  report_holes(*job_, subject->name, subject->holes);
   co_return co_await tell_orphans(subject);
 }
 
@@ -309,9 +309,9 @@ rt::Task<Outcome<void>> Check::check_other_folders() {
 }
 
 rt::Task<Outcome<void>> Check::run() {
-  Shelf shelf = job_->shelf(job_->node()->cluster_id());
-  CO_TRY(co_await shelf.list());
-  const NewestBackup backup = CO_TRY(co_await own_backup(job_->node(), &shelf));
+  BackupFolder backup_folder = job_->backup_folder(job_->node()->cluster_id());
+  CO_TRY(co_await backup_folder.list());
+  const NewestBackup backup = CO_TRY(co_await own_backup(job_->node(), &backup_folder));
   for (const std::string& damage : backup.damaged) job_->alarm(word::kDamaged, "backup", damage);
   Goals all = tiered_partitions(*job_);
   if (!backup.backup && !all.empty()) {
@@ -319,7 +319,7 @@ rt::Task<Outcome<void>> Check::run() {
                 "the store has no backup of this cluster's metadata; run moldau tier sync");
   }
   job_->begin_phase("asking the leaders");
-  co_await hear_leaders(job_, &all);
+  co_await collect_leader_reports(job_, &all);
   check_restorable(*job_, all);
   partitions_.assign(all.begin(), all.end());
   for (const std::string_view name : {"partitions", "segments", "bytes"}) job_->count(name, 0);
@@ -345,7 +345,7 @@ rt::Task<Outcome<void>> Check::run() {
 }  // namespace
 
 rt::Task<Outcome<void>> check_objects(Job* job) {
-  if (tier_of(*job->node()).tenure().is_held) {
+  if (tier_of(*job->node()).ownership().is_held) {
     job->alarm(word::kOwed, job->store()->url(), tiering::kHeldStore);
   }
   Check check(job);

@@ -152,7 +152,7 @@ rt::Task<Outcome<void>> check_debts(Job* job) {
   co_return Outcome<void>();
 }
 
-rt::Task<> tell_debts_of(Job* job, const OldCluster* old) {
+rt::Task<> report_debts_of(Job* job, const OldCluster* old) {
   std::set<base::TopicId> deleted(old->backup.deleted_topics.begin(),
                                   old->backup.deleted_topics.end());
   auto notes = co_await job->deleted_topics(job->request().from);

@@ -9,6 +9,6 @@ namespace moldau::backup {
 rt::Task<Outcome<void>> check_debts(Job* job);
 // Reports the deleted records that the store still has of a cluster that a restore replaces. That
 // cluster's brokers will never delete them.
-rt::Task<> tell_debts_of(Job* job, const OldCluster* old);
+rt::Task<> report_debts_of(Job* job, const OldCluster* old);
 
 }  // namespace moldau::backup

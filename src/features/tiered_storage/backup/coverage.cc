@@ -18,7 +18,7 @@ bool has_gaps_by_design(const Job& job, const tier::Manifest& manifest) {
          config::resolve_topic(job.node()->publisher().layers(), settings).cleanup_compact;
 }
 
-rt::Task<> hear_leaders(Job* job, Goals* goals) {
+rt::Task<> collect_leader_reports(Job* job, Goals* goals) {
   const base::Instant deadline = job->loop().now() + job->patience();
   std::set<base::TopicId> silent;
   for (const auto& [id, goal] : *goals) silent.insert(id.topic_id);
@@ -43,7 +43,7 @@ std::optional<wire::ManageTierResponse::Finding> shortfall_of(const Job& job, co
   return find_shortfall({.name = goal.name,
                          .manifest = stored.version ? &stored.manifest : nullptr,
                          .leader = &goal.last,
-                         .is_held = tier_of(*job.node()).tenure().is_held});
+                         .is_held = tier_of(*job.node()).ownership().is_held});
 }
 
 void check_restorable(Job& job, const Goals& partitions) {

@@ -12,7 +12,7 @@ namespace moldau::backup {
 
 // Asks the leaders, and stores each report in Goal::last. A leader deletes local segments only if
 // the store has them, so a manifest that is read afterwards must reach the report's local start.
-rt::Task<> hear_leaders(Job* job, Goals* goals);
+rt::Task<> collect_leader_reports(Job* job, Goals* goals);
 
 // Calls find_shortfall() for a partition of this cluster, with the goal's last report.
 [[nodiscard]] std::optional<wire::ManageTierResponse::Finding> shortfall_of(

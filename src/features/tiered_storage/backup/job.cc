@@ -54,7 +54,9 @@ base::Duration Job::patience() const {
 
 objects::Limit Job::limit() { return {.token = rt::StopToken(stop_), .timeout = patience()}; }
 
-Shelf Job::shelf(std::string_view cluster_id) { return {loop(), *store(), cluster_id, limit()}; }
+BackupFolder Job::backup_folder(std::string_view cluster_id) {
+  return {loop(), *store(), cluster_id, limit()};
+}
 
 tiering::Archive Job::archive(std::string prefix) {
   return {loop(), *store(), std::move(prefix), limit()};
@@ -62,7 +64,7 @@ tiering::Archive Job::archive(std::string prefix) {
 
 rt::Task<Outcome<void>> Job::check_may_delete() {
   CO_TRY(co_await check_store(node_, limit()));
-  if (!tier_of(*node_).tenure().is_held) co_return Outcome<void>();
+  if (!tier_of(*node_).ownership().is_held) co_return Outcome<void>();
   co_return std::unexpected("this cluster's deletions are on hold; see moldau tier status");
 }
 

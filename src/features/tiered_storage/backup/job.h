@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "apis/broker_services.h"
+#include "backup/backup_folder.h"
 #include "backup/backup_writer.h"
-#include "backup/shelf.h"
 #include "rt/scope.h"
 #include "rt/stop.h"
 #include "rt/sync.h"
@@ -51,7 +51,7 @@ class Job {
   // Returns how long the job waits without any progress.
   [[nodiscard]] base::Duration patience() const;
   [[nodiscard]] objects::Limit limit();
-  [[nodiscard]] Shelf shelf(std::string_view cluster_id);
+  [[nodiscard]] BackupFolder backup_folder(std::string_view cluster_id);
   [[nodiscard]] tiering::Archive archive(std::string prefix);
   // Fails unless this cluster owns its store, and its deletions are not on hold.
   rt::Task<Outcome<void>> check_may_delete();
@@ -124,7 +124,7 @@ rt::Task<> for_each_index(Job* job, std::size_t count, std::size_t at_once, Owne
 }
 
 // These functions run the commands. An error ends a command without a result.
-rt::Task<Outcome<void>> tell_status(Job* job, OlderRules* rules);
+rt::Task<Outcome<void>> report_status(Job* job, OlderRules* rules);
 rt::Task<Outcome<void>> list_clusters(Job* job);
 rt::Task<Outcome<void>> check_objects(Job* job);
 rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer, OlderRules* rules);

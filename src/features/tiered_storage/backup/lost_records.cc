@@ -61,7 +61,7 @@ rt::Task<wire::ReportTierResponse> note_loss(broker::ApiContext* shard, base::To
   broker::Partition* partition = shard->partitions().find(id);
   tiering::TieredLog* tiered = partition == nullptr ? nullptr : broker::find_tiered_log(*partition);
   if (tiered == nullptr) co_return {.error_code = wire::ErrorCode::kReplicaNotAvailable};
-  if (range.from < range.upto) tiered->mend(range);
+  if (range.from < range.upto) tiered->schedule_repair(range);
   co_return {.partitions = {{.local_start_offset = tiered->status().local_start}}};
 }
 
@@ -78,7 +78,7 @@ void add_holes(const base::SharedBytes& batches, base::Offset from, Holes& holes
   }
 }
 
-void tell_holes(Job& job, const std::string& partition, const Holes& holes) {
+void report_holes(Job& job, const std::string& partition, const Holes& holes) {
   for (const auto& hole : holes) {
     job.alarm(word::kMissing, partition,
               fmt::format("offsets {} to {}: damage took them from a leader's disk, and the "
@@ -166,7 +166,7 @@ rt::Task<> check_uncopied(Job* job, base::TopicIdPartition id, const Goal* goal,
       break;
     }
   }
-  tell_holes(*job, goal->name, holes);
+  report_holes(*job, goal->name, holes);
 }
 
 }  // namespace moldau::backup

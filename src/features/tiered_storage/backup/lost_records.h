@@ -19,7 +19,7 @@ using Holes = std::vector<wire::ReportTierResponse::Hole>;
 // Any loop.
 void add_holes(const base::SharedBytes& batches, base::Offset from, Holes& holes);
 // Adds a finding that fails the command for each range. Loop 0.
-void tell_holes(Job& job, const std::string& partition, const Holes& holes);
+void report_holes(Job& job, const std::string& partition, const Holes& holes);
 
 // Handles the request on a replica: it reads the next part of the log from the disk, or schedules
 // the repair of a range that the store has lost. Call it on the shard's loop.

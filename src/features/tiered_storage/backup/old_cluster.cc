@@ -41,10 +41,10 @@ rt::Task<Outcome<void>> add_chosen_cut(Job* job, OldCluster* old) {
   job->begin_phase("choosing the cut");
   ChosenCut chosen{.matters = true, .held_back = "--latest was given"};
   if (!job->request().latest) chosen = CO_TRY(co_await choose_cut(job, &old->backup));
-  tell_cut(*job, chosen);
+  report_cut(*job, chosen);
   if (!chosen.cut) co_return Outcome<void>();
   const wire::Cut& cut = old->cut.emplace(std::move(*chosen.cut));
-  tell_tied_topics(*job, cut, old->backup);
+  report_omitted_txn_topics(*job, cut, old->backup);
   std::map<base::TopicId, const wire::Cut::Topic*> listed;
   for (const wire::Cut::Topic& topic : cut.topics) listed[topic.topic_id] = &topic;
   for (StoredTopic& stored : old->topics) {
@@ -123,16 +123,16 @@ rt::Task<bool> OldClusterReader::has_records(const NewestBackup* found) {
 
 rt::Task<Outcome<bool>> OldClusterReader::choose_backup() {
   broker::BrokerServices* node = job_->node();
-  Shelf shelf = job_->shelf(from_);
-  CO_TRY(co_await shelf.list());
+  BackupFolder backup_folder = job_->backup_folder(from_);
+  CO_TRY(co_await backup_folder.list());
   if (!co_await broker::catch_up(node)) {
     co_return std::unexpected("this broker cannot learn the newest metadata from a controller");
   }
   const std::int32_t wanted = job_->request().life;
   std::vector<NewestBackup> lives;
   std::vector<NewestBackup> without_records;
-  for (const auto& [life, numbers] : shelf.lives()) {
-    NewestBackup found = CO_TRY(co_await shelf.newest(life));
+  for (const auto& [life, numbers] : backup_folder.lives()) {
+    NewestBackup found = CO_TRY(co_await backup_folder.newest(life));
     bool own = false;
     lives_[life] = base::Timestamp(0);
     if (found.backup) {

@@ -35,7 +35,7 @@ config::Era present_era(const broker::BrokerServices& node) {
 }
 
 bool owns_store(const broker::BrokerServices& node) {
-  return !present_era(node).is_copy && tier_of(node).tenure().barred.empty();
+  return !present_era(node).is_copy && tier_of(node).ownership().barred.empty();
 }
 
 // The file outlasts a deleted user, and the salt is enough to tell a password that was set since.
@@ -136,15 +136,16 @@ rt::Task<> OlderRules::note_inherited() {
 }
 
 // A cluster that was formatted with the same id has no topic in common with this one.
-rt::Task<Outcome<void>> OlderRules::read_original(Shelf* shelf) {
-  CO_TRY(co_await shelf->list());
+rt::Task<Outcome<void>> OlderRules::read_original(BackupFolder* backup_folder) {
+  CO_TRY(co_await backup_folder->list());
   const base::Uuid era = present_era(*node_).id;
   // An original that runs may yet reach its newest cut. The records of a new owner must not count.
   const bool may_reach_more = present_era(*node_).is_copy && !way_back_->held_back.empty();
-  if (shelf->lives() == lives_ && era == read_in_ && !may_reach_more) co_return Outcome<void>();
+  if (backup_folder->lives() == lives_ && era == read_in_ && !may_reach_more)
+    co_return Outcome<void>();
   NewestBackup found;
-  for (const auto& [life, numbers] : shelf->lives() | std::views::reverse) {
-    NewestBackup last = CO_TRY(co_await shelf->newest(life));
+  for (const auto& [life, numbers] : backup_folder->lives() | std::views::reverse) {
+    NewestBackup last = CO_TRY(co_await backup_folder->newest(life));
     const broker::ImagePtr image = node_->image();
     const auto is_here = [&](const auto& topic) { return image->topic(topic.topic_id) != nullptr; };
     if (last.backup && std::ranges::none_of(last.backup->topics, is_here)) continue;
@@ -156,7 +157,7 @@ rt::Task<Outcome<void>> OlderRules::read_original(Shelf* shelf) {
     }
     if (!last.backup) continue;
     // A copy of a stopped cluster is in its original's era until it takes over.
-    const bool doubted = tier_of(*node_).tenure().is_copy || tier_of(*node_).tenure().is_held;
+    const bool doubted = tier_of(*node_).ownership().is_copy || tier_of(*node_).ownership().is_held;
     if (!doubted && continues(*last.backup, *image, node_->image_offset())) continue;
     found = std::move(last);
     break;
@@ -167,7 +168,7 @@ rt::Task<Outcome<void>> OlderRules::read_original(Shelf* shelf) {
   }
   original_ = co_await rt::run_work(node_->loop0(),
                                     [way = way_back_] { return Rules::of(way->old.backup); });
-  lives_ = shelf->lives();
+  lives_ = backup_folder->lives();
   read_in_ = era;
   co_return Outcome<void>();
 }
@@ -179,8 +180,8 @@ rt::Task<objects::Result<void>> OlderRules::look(objects::Limit limit) {
   const auto turn = co_await looking_.lock();
   if (looks_ == before) {
     ++looks_;
-    Shelf shelf(node_->loop0(), tier_of(*node_).store(), node_->cluster_id(), limit);
-    last_look_ = co_await read_original(&shelf);
+    BackupFolder backup_folder(node_->loop0(), tier_of(*node_).store(), node_->cluster_id(), limit);
+    last_look_ = co_await read_original(&backup_folder);
   }
   if (last_look_) co_return objects::Result<void>();
   co_return tiering::refusal("the original's last backup cannot be read: " + last_look_.error());
@@ -241,7 +242,7 @@ rt::Task<objects::Result<void>> OlderRules::check_on_loop0(Topic topic) {
     const bool parted = CO_TRY(co_await eras.read()).parted();
     // Beside an older release no era can begin, so the partitions must not wait for one.
     if (parted &&
-        (metadata::has_eras_level(*node_->image()) || !tier_of(*node_).tenure().is_copy)) {
+        (metadata::has_eras_level(*node_->image()) || !tier_of(*node_).ownership().is_copy)) {
       co_return tiering::refusal("the store has a later state than this broker's metadata");
     }
     if (!present_era(*node_).is_copy) co_return objects::Result<void>();
@@ -286,7 +287,7 @@ rt::Task<objects::Result<base::Offset>> OlderRules::end_unnoticed(Resumption log
   if (CO_TRY(co_await before_commits.end_for(job_.get(), std::move(log))) == end) co_return end;
   const base::Instant deadline = node_->loop0().now() + kWayBackPatience;
   while (!only_disk && doubt_is(metadata::kOpenDoubt)) {
-    if (tier_of(*node_).tenure().is_copy || !co_await job_->pause(deadline))
+    if (tier_of(*node_).ownership().is_copy || !co_await job_->pause(deadline))
       co_return tiering::refusal("the store's owner is in doubt");
   }
   const bool all_older = only_disk || doubt_is(metadata::kHeldDoubt);

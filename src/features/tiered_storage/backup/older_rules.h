@@ -13,8 +13,8 @@
 #include <string_view>
 
 #include "apis/broker_services.h"
+#include "backup/backup_folder.h"
 #include "backup/rules.h"
-#include "backup/shelf.h"
 #include "backup/way_back.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
@@ -56,7 +56,7 @@ class OlderRules final : public tiering::Original {
  private:
   [[nodiscard]] std::string path() const;
   rt::Task<> note_inherited();
-  rt::Task<Outcome<void>> read_original(Shelf* shelf);
+  rt::Task<Outcome<void>> read_original(BackupFolder* backup_folder);
   [[nodiscard]] config::Values needed_by(const config::Values& settings, const Topic& topic) const;
   rt::Task<objects::Result<void>> check_on_loop0(Topic topic);
   rt::Task<objects::Result<base::Offset>> end_unnoticed(Resumption log);
@@ -74,7 +74,7 @@ class OlderRules final : public tiering::Original {
   // The original cluster's rules. They have no topics if the store has no backup of an original.
   Rules original_;
   // The listing of backups from which `original_` was read.
-  Shelf::Lives lives_;
+  BackupFolder::Lives lives_;
   // The id of the era in which `original_` was read.
   base::Uuid read_in_;
   std::shared_ptr<const WayBack> way_back_ = std::make_shared<WayBack>();

@@ -217,9 +217,9 @@ rt::Task<Outcome<void>> Removal::run() {
     co_return std::unexpected("the store has no cluster " + owner_ +
                               "; moldau tier restore lists its clusters");
   }
-  Shelf shelf = job_->shelf(node->cluster_id());
-  CO_TRY(co_await shelf.list());
-  own_backups_ = shelf.keys_of(CO_TRY(co_await own_backup(node, &shelf)).life);
+  BackupFolder backup_folder = job_->backup_folder(node->cluster_id());
+  CO_TRY(co_await backup_folder.list());
+  own_backups_ = backup_folder.keys_of(CO_TRY(co_await own_backup(node, &backup_folder)).life);
   CO_TRY(co_await plan());
   std::erase_if(folders_, [this](const Folder& one) {
     if (is_whole_ || one.user.empty()) return one.objects == 0;

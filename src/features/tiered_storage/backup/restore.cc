@@ -108,7 +108,7 @@ rt::Task<Outcome<void>> restore_cluster(Job* job, BackupWriter* writer) {
   }
   if (!job->stopped()) co_await restore_offsets(job, old, &topics);
   if (whole && !job->stopped()) co_await restore_links(job, &old->backup);
-  if (whole && request.take_over && !job->stopped()) co_await tell_debts_of(job, old);
+  if (whole && request.take_over && !job->stopped()) co_await report_debts_of(job, old);
   if (whole && !job->stopped()) co_await restore_last_acls(job, &old->backup);
   if (!job->stopped()) co_await back_up_restored(job, writer);
   if (job->stopped()) co_return Outcome<void>();

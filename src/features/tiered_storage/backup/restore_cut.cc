@@ -76,7 +76,7 @@ rt::Task<Outcome<ChosenCut>> choose_cut(Job* job, const wire::TierBackup* backup
   co_return chosen;
 }
 
-void tell_cut(Job& job, const ChosenCut& chosen) {
+void report_cut(Job& job, const ChosenCut& chosen) {
   ASSERT(!job.result().backups.empty());
   wire::ManageTierResponse::Backup& told = job.result().backups.back();
   if (chosen.cut) {
@@ -94,13 +94,13 @@ void tell_cut(Job& job, const ChosenCut& chosen) {
 
 rt::Task<> look_at_cut(Job* job, const wire::TierBackup* backup) {
   if (const auto chosen = co_await choose_cut(job, backup)) {
-    tell_cut(*job, *chosen);
+    report_cut(*job, *chosen);
   } else {
     job->remark(word::kNotRead, "the cut of cluster " + backup->cluster_id, chosen.error());
   }
 }
 
-void tell_tied_topics(Job& job, const wire::Cut& cut, const wire::TierBackup& backup) {
+void report_omitted_txn_topics(Job& job, const wire::Cut& cut, const wire::TierBackup& backup) {
   std::map<base::TopicId, std::int32_t> ties;
   for (const wire::Cut::Topic& topic : cut.topics) {
     if (topic.tie >= 0) ties[topic.topic_id] = topic.tie;

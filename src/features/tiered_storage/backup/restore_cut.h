@@ -25,12 +25,12 @@ rt::Task<Outcome<ChosenCut>> choose_cut(Job* job, const wire::TierBackup* backup
 
 // Adds the cut's age to the last backup in the job's result, and a finding if a needed cut is
 // missing or older than the backup.
-void tell_cut(Job& job, const ChosenCut& chosen);
+void report_cut(Job& job, const ChosenCut& chosen);
 // Chooses the cut and reports it, for a command that changes nothing.
 rt::Task<> look_at_cut(Job* job, const wire::TierBackup* backup);
 
 // Adds a finding for each topic that the job leaves out, although it shares transactions with a
 // topic that the job restores.
-void tell_tied_topics(Job& job, const wire::Cut& cut, const wire::TierBackup& backup);
+void report_omitted_txn_topics(Job& job, const wire::Cut& cut, const wire::TierBackup& backup);
 
 }  // namespace moldau::backup

@@ -57,10 +57,10 @@ class OrphanGathering {
 };
 
 rt::Task<Outcome<void>> OrphanGathering::learn_from_store() {
-  Shelf shelf = job_->shelf(cluster_);
-  CO_TRY(co_await shelf.list());
-  for (const auto& [life, numbers] : shelf.lives()) {
-    const NewestBackup found = CO_TRY(co_await shelf.newest(life));
+  BackupFolder backup_folder = job_->backup_folder(cluster_);
+  CO_TRY(co_await backup_folder.list());
+  for (const auto& [life, numbers] : backup_folder.lives()) {
+    const NewestBackup found = CO_TRY(co_await backup_folder.newest(life));
     if (!found.backup) continue;
     for (const auto& topic : found.backup->topics) {
       deleted_.erase(topic.topic_id);

@@ -65,9 +65,9 @@ rt::Task<Outcome<void>> tell_backup(Job* job) {
   objects::Limit limit = job->limit();
   limit.timeout = std::min(limit.timeout, kStatusPatience);
   broker::BrokerServices* node = job->node();
-  Shelf shelf(job->loop(), *job->store(), node->cluster_id(), limit);
-  CO_TRY(co_await shelf.list());
-  const NewestBackup found = CO_TRY(co_await own_backup(node, &shelf));
+  BackupFolder backup_folder(job->loop(), *job->store(), node->cluster_id(), limit);
+  CO_TRY(co_await backup_folder.list());
+  const NewestBackup found = CO_TRY(co_await own_backup(node, &backup_folder));
   for (const std::string& damage : found.damaged) job->alarm(word::kDamaged, "backup", damage);
   const bool expected = has_tiered_topic(*node->image(), node->publisher().layers());
   if (!found.backup) {
@@ -166,7 +166,7 @@ rt::Task<> sync_backup(Job* job, BackupWriter* writer) {
   if (auto told = co_await tell_backup(job); !told)
     job->alarm(word::kStore, "backup", told.error());
   // Older disks go by the manifests, not by the backup.
-  if (!tier_of(*job->node()).tenure().is_held) co_await close_deleted_topics(job, before);
+  if (!tier_of(*job->node()).ownership().is_held) co_await close_deleted_topics(job, before);
 }
 
 // The transactions that the sync has waited for lie behind the cut of its first backup.
@@ -211,10 +211,10 @@ rt::Task<> ManifestProof::read_nth(std::size_t index) {
 
 }  // namespace
 
-rt::Task<Outcome<void>> tell_status(Job* job, OlderRules* rules) {
+rt::Task<Outcome<void>> report_status(Job* job, OlderRules* rules) {
   job->begin_phase("asking the leaders");
-  if (tell_tenure(*job)) {
-    co_await tell_waiting_topics(job, rules);
+  if (report_store_ownership(*job)) {
+    co_await report_waiting_topics(job, rules);
     co_return Outcome<void>();
   }
   ManifestProof proof{.job = job};
@@ -258,9 +258,9 @@ rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer, OlderRules*
   if (!co_await broker::catch_up(job->node())) {
     job->alarm(word::kUnknown, "metadata", "this broker may not know the newest topics");
   }
-  co_await await_tenure(job);
+  co_await await_store_ownership(job);
   if (job->request().take_over) CO_TRY(co_await take_over_store(job, rules));
-  if (tell_tenure(*job)) co_return Outcome<void>();
+  if (report_store_ownership(*job)) co_return Outcome<void>();
   co_await await_offsets_in_transactions(job);
   co_await sync_backup(job, writer);
   Goals first = tiered_partitions(*job);
@@ -302,15 +302,15 @@ rt::Task<Outcome<void>> list_clusters(Job* job) {
     const std::string id = folder_name(folder);
     // The store may hold what is not ours.
     if (!objects::is_key(id)) continue;
-    Shelf shelf = job->shelf(id);
-    CO_TRY(co_await shelf.list());
-    if (shelf.lives().empty() && id != node->cluster_id()) {
+    BackupFolder backup_folder = job->backup_folder(id);
+    CO_TRY(co_await backup_folder.list());
+    if (backup_folder.lives().empty() && id != node->cluster_id()) {
       job->remark(word::kNote, id,
                   tier::is_rescue_folder(id) ? "this folder has records that were set aside"
                                              : "this folder has no backup of metadata");
     }
-    for (const auto& [life, numbers] : shelf.lives()) {
-      const NewestBackup found = CO_TRY(co_await shelf.newest(life));
+    for (const auto& [life, numbers] : backup_folder.lives()) {
+      const NewestBackup found = CO_TRY(co_await backup_folder.newest(life));
       for (const std::string& damage : found.damaged) job->remark(word::kDamaged, id, damage);
       if (!found.backup) continue;
       auto& told = job->result().backups.emplace_back(

@@ -34,7 +34,7 @@ struct RuleCheck {
 
 rt::Task<Outcome<void>> RuleCheck::run() {
   CO_TRY(outcome_of(co_await rules->look(job->limit())));
-  if (was_held(rules->way_back()->old.backup) && tier_of(*job->node()).tenure().is_copy) {
+  if (was_held(rules->way_back()->old.backup) && tier_of(*job->node()).ownership().is_copy) {
     job->remark(
         word::kNote, job->store()->url(),
         "the cluster that wrote it last had deletions on hold, and may have been a copy. Tiered "
@@ -115,13 +115,14 @@ rt::Task<Outcome<void>> drop_notes_of_own_topics(Job* job) {
 
 }  // namespace
 
-rt::Task<> await_tenure(Job* job) {
+rt::Task<> await_store_ownership(Job* job) {
   tiering::Tier& tier = tier_of(*job->node());
   const base::Instant deadline = job->loop().now() + job->patience();
   co_await tier.wait_judged(deadline, job->limit().token);
   // A broker that has moved ends its wait by itself.
-  while (tier.read_trouble().empty() && (tier.tenure().is_waiting || tier.tenure().is_parting) &&
-         co_await job->pause(tier.tenure().is_waiting ? base::kNever : deadline)) {
+  while (tier.read_trouble().empty() &&
+         (tier.ownership().is_waiting || tier.ownership().is_parting) &&
+         co_await job->pause(tier.ownership().is_waiting ? base::kNever : deadline)) {
   }
 }
 
@@ -136,8 +137,8 @@ rt::Task<Outcome<void>> take_over_store(Job* job, OlderRules* rules) {
     if (!tier.read_trouble().empty()) continue;
     const auto sides = CO_TRY(outcome_of(co_await eras.read()));
     const bool barred =
-        sides.parted() || (sides.own && (sides.own->is_copy || tier.tenure().is_copy));
-    const bool doubted = barred || tier.tenure().is_copy || tier.tenure().is_held;
+        sides.parted() || (sides.own && (sides.own->is_copy || tier.ownership().is_copy));
+    const bool doubted = barred || tier.ownership().is_copy || tier.ownership().is_held;
     if (!doubted && problem.empty()) co_return co_await drop_notes_of_own_topics(job);
     if (!doubted) continue;
     // The era as a copy comes first: the brokers note in it which rules they have inherited.
@@ -162,7 +163,7 @@ rt::Task<Outcome<void>> take_over_store(Job* job, OlderRules* rules) {
       job->audit(barred ? "took over the store, in a new era" : "took over the store");
       job->remark(word::kChanged, job->store()->url(),
                   "this cluster has taken over the store; the original can only read it");
-      while (tier.tenure().is_held && co_await job->pause(deadline)) {
+      while (tier.ownership().is_held && co_await job->pause(deadline)) {
       }
       CO_TRY(co_await check_store(job->node(), job->limit()));
       co_return co_await drop_notes_of_own_topics(job);
@@ -172,7 +173,7 @@ rt::Task<Outcome<void>> take_over_store(Job* job, OlderRules* rules) {
   co_return std::unexpected(problem);
 }
 
-rt::Task<> tell_waiting_topics(Job* job, OlderRules* rules) {
+rt::Task<> report_waiting_topics(Job* job, OlderRules* rules) {
   if (!tier_of(*job->node()).read_trouble().empty()) co_return;
   RuleCheck check{.job = job, .rules = rules};
   if (const auto done = co_await check.run(); !done) {
@@ -180,11 +181,11 @@ rt::Task<> tell_waiting_topics(Job* job, OlderRules* rules) {
   }
 }
 
-bool tell_tenure(Job& job) {
-  const tiering::Tenure& tenure = tier_of(*job.node()).tenure();
-  if (tenure.is_copy) {
-    job.alarm(word::kStore, job.store()->url(), tenure.barred);
-  } else if (tenure.is_held) {
+bool report_store_ownership(Job& job) {
+  const tiering::StoreOwnership& ownership = tier_of(*job.node()).ownership();
+  if (ownership.is_copy) {
+    job.alarm(word::kStore, job.store()->url(), ownership.barred);
+  } else if (ownership.is_held) {
     job.remark(word::kOwed, job.store()->url(), tiering::kHeldStore);
   } else if (job.node()->image()->feature_level(metadata::kMoldauVersionFeature) ==
              metadata::kTiersLevel) {
@@ -194,7 +195,7 @@ bool tell_tenure(Job& job) {
                "back to a release before 0.8.0, run moldau cluster features upgrade "
                "moldau.version=6");
   }
-  return tenure.is_copy;
+  return ownership.is_copy;
 }
 
 }  // namespace moldau::backup

@@ -9,14 +9,14 @@ namespace moldau::backup {
 
 // Waits until this broker has learned from the store whether its cluster is a copy. It returns
 // early if the store fails.
-rt::Task<> await_tenure(Job* job);
+rt::Task<> await_store_ownership(Job* job);
 // Makes a cluster on copied disks the store's owner. A cluster that already owns it stays as it is.
 rt::Task<Outcome<void>> take_over_store(Job* job, OlderRules* rules);
 // In a cluster on copied disks, adds a finding for each operator's action that a topic waits for.
-rt::Task<> tell_waiting_topics(Job* job, OlderRules* rules);
+rt::Task<> report_waiting_topics(Job* job, OlderRules* rules);
 // Reports whether this cluster owns the object store. It adds a finding if the cluster runs on
 // copied disks, has its deletions on hold, or has a moldau.version too low to keep a copy out.
 // Returns true if it runs on copied disks.
-bool tell_tenure(Job& job);
+bool report_store_ownership(Job& job);
 
 }  // namespace moldau::backup

@@ -171,7 +171,7 @@ rt::Task<> TierJobs::run(Job* job) {
   Outcome<void> outcome;
   switch (static_cast<TierCommand>(request.command)) {
     case TierCommand::kStatus:
-      outcome = co_await tell_status(job, &rules_);
+      outcome = co_await report_status(job, &rules_);
       break;
     case TierCommand::kListClusters:
       outcome = co_await list_clusters(job);

@@ -23,7 +23,7 @@ constexpr base::Duration kStoreLook = std::chrono::milliseconds(100);
 constexpr base::Duration kBackupGrace = std::chrono::seconds(15);
 
 std::string problem_of(const tiering::Status& status, const tiering::Tier& tier) {
-  if (tier.tenure().is_waiting && tier.read_trouble().empty()) return status.read_error;
+  if (tier.ownership().is_waiting && tier.read_trouble().empty()) return status.read_error;
   // The error is that of the last attempt, and the broker may have learned more since.
   if (!status.error.empty()) return tier.trouble().empty() ? status.error : tier.trouble();
   if (!status.read_error.empty()) return status.read_error;

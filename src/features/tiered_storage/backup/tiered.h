@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "apis/broker_services.h"
+#include "backup/backup_folder.h"
 #include "backup/reports.h"
-#include "backup/shelf.h"
 #include "config/layers.h"
 #include "metadata/image.h"
 #include "objects/store.h"

@@ -10,9 +10,9 @@
 
 #include "base/crc32c.h"
 #include "base/endian.h"
-#include "tier/era_mark.h"
 #include "tier/manifest.h"
 #include "tier/names.h"
+#include "tier/owner_record.h"
 
 namespace moldau::tier {
 namespace {
@@ -40,7 +40,7 @@ auto fields(Is<Index> auto& x) { return std::tie(x.aborted, x.producers); }
 auto fields(Is<OpenTxn> auto& x) { return std::tie(x.producer_id, x.first_offset, x.aborted); }
 auto fields(Is<Garbage> auto& x) { return std::tie(x.kind, x.id, x.due); }
 auto fields(Is<Marker> auto& x) { return std::tie(x.store_id); }
-auto fields(Is<EraMark> auto& x) { return std::tie(x.era, x.highest_epoch, x.topics); }
+auto fields(Is<OwnerRecord> auto& x) { return std::tie(x.era, x.highest_epoch, x.topics); }
 auto fields(Is<Manifest> auto& x) {
   return std::tie(x.sequence, x.nonce, x.state, x.heir, x.leader_epoch, x.synced, x.topic,
                   x.partitions, x.settings, x.start, x.end, x.was_cut, x.compacted_upto,
@@ -49,11 +49,11 @@ auto fields(Is<Manifest> auto& x) {
 }
 
 template <class T>
-constexpr std::string_view kMagic = std::same_as<T, Manifest>  ? "MTMF"
-                                    : std::same_as<T, Page>    ? "MTPG"
-                                    : std::same_as<T, Index>   ? "MTIX"
-                                    : std::same_as<T, EraMark> ? "MTER"
-                                                               : "MTMK";
+constexpr std::string_view kMagic = std::same_as<T, Manifest>      ? "MTMF"
+                                    : std::same_as<T, Page>        ? "MTPG"
+                                    : std::same_as<T, Index>       ? "MTIX"
+                                    : std::same_as<T, OwnerRecord> ? "MTER"
+                                                                   : "MTMK";
 constexpr std::size_t kMagicBytes = 4;
 constexpr std::size_t kCrcBytes = 4;
 
@@ -184,7 +184,7 @@ bool is_valid(const Manifest& manifest) {
 }
 
 bool is_valid(const Index& /*index*/) { return true; }
-bool is_valid(const EraMark& mark) { return mark.highest_epoch >= base::LeaderEpoch(0); }
+bool is_valid(const OwnerRecord& mark) { return mark.highest_epoch >= base::LeaderEpoch(0); }
 bool is_valid(const Marker& marker) { return base::Uuid::parse(marker.store_id).has_value(); }
 
 std::int16_t version_of(const auto& /*object*/) { return kFormatVersion; }
@@ -253,11 +253,11 @@ template base::SharedBytes encode(const Manifest&);
 template base::SharedBytes encode(const Page&);
 template base::SharedBytes encode(const Index&);
 template base::SharedBytes encode(const Marker&);
-template base::SharedBytes encode(const EraMark&);
+template base::SharedBytes encode(const OwnerRecord&);
 template std::expected<Manifest, std::string> decode(base::Bytes);
 template std::expected<Page, std::string> decode(base::Bytes);
 template std::expected<Index, std::string> decode(base::Bytes);
 template std::expected<Marker, std::string> decode(base::Bytes);
-template std::expected<EraMark, std::string> decode(base::Bytes);
+template std::expected<OwnerRecord, std::string> decode(base::Bytes);
 
 }  // namespace moldau::tier

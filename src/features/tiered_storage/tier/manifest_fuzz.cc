@@ -8,9 +8,9 @@
 #include "base/assert.h"
 #include "base/crc32c.h"
 #include "base/endian.h"
-#include "tier/era_mark.h"
 #include "tier/manifest.h"
 #include "tier/names.h"
+#include "tier/owner_record.h"
 #include "tier/policy.h"
 
 using namespace moldau;
@@ -49,7 +49,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   std::ignore = read_as<tier::Manifest>("MTMF", bytes, tier::kInlineIndexesVersion);
   std::ignore = read_as<tier::Index>("MTIX", bytes);
   std::ignore = read_as<tier::Marker>("MTMK", bytes);
-  std::ignore = read_as<tier::EraMark>("MTER", bytes);
+  std::ignore = read_as<tier::OwnerRecord>("MTER", bytes);
   static_cast<void>(tier::parse_object_key(base::as_text(bytes)));
   return 0;
 }

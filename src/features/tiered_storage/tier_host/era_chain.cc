@@ -118,7 +118,7 @@ rt::Task<EraChain::Done> EraChain::write(config::Era era,
                                          std::optional<tiering::StoredEra> stored) const {
   ASSERT(!era.is_copy);
   const ImagePtr image = broker_->image();
-  tier::EraMark mark{.era = era.to_string(), .highest_epoch = highest_leader_epoch(*image)};
+  tier::OwnerRecord mark{.era = era.to_string(), .highest_epoch = highest_leader_epoch(*image)};
   std::optional<objects::Version> version;
   if (stored) {
     mark.highest_epoch = std::max(mark.highest_epoch, stored->mark.highest_epoch);
@@ -127,7 +127,7 @@ rt::Task<EraChain::Done> EraChain::write(config::Era era,
   }
   std::erase_if(mark.topics, [&](const std::string& id) { return !has_topic_with_id(*image, id); });
   for (const auto& [id, topic] : image->topics()) {
-    if (mark.topics.size() >= tier::kMarkedTopicsMax) break;
+    if (mark.topics.size() >= tier::kOwnerTopicsMax) break;
     if (std::ranges::count(mark.topics, id.to_string()) == 0) mark.topics.push_back(id.to_string());
   }
   CO_TRY(co_await store().put_if(tier::eras_prefix(broker_->cluster_id()) + era.chain.to_string(),
@@ -172,7 +172,7 @@ rt::Task<EraChain::Done> EraChain::step_beyond(ImagePtr image) const {
 rt::Task<EraChain::Done> EraChain::ask_for_step(Sides sides) const {
   if (!sides.stored || sides.step_is_wanted()) co_return Done();
   auto& [era, mark, version] = *sides.stored;
-  if (mark.topics.size() >= tier::kMarkedTopicsMax) mark.topics.pop_back();
+  if (mark.topics.size() >= tier::kOwnerTopicsMax) mark.topics.pop_back();
   mark.topics.emplace_back(tier::kStepWanted);
   CO_TRY(co_await store().put_if(tier::eras_prefix(broker_->cluster_id()) + era.chain.to_string(),
                                  tier::encode(mark), version, limit_));

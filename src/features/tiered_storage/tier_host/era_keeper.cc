@@ -13,7 +13,7 @@
 namespace moldau::broker {
 namespace {
 
-using Move = TierHome::Move;
+using Move = BrokerLocation::Move;
 
 constexpr base::Duration kEraCallTimeout = std::chrono::seconds(10);
 // An original that runs takes a step within so many of its looks, when it is asked.
@@ -33,7 +33,7 @@ bool is_held(const BrokerServices& node) {
   return metadata::doubt_of(*node.image()) == metadata::kHeldDoubt;
 }
 
-tiering::Tenure tenure_of_copy(std::string_view evidence) {
+tiering::StoreOwnership ownership_of_copy(std::string_view evidence) {
   return {.barred = std::string(evidence) +
                     ", so it writes and deletes nothing there, and new records have no backup. If "
                     "this cluster replaces the original, run `moldau tier sync --take-over`",
@@ -77,8 +77,8 @@ bool retention_differs(const metadata::Image& before, const metadata::Image& aft
 EraKeeper::EraKeeper(BrokerServices& broker, base::Duration look_interval)
     : broker_(&broker),
       look_interval_(look_interval),
-      home_(broker),
-      tenure_{.barred = std::string(kNotProven)} {}
+      location_(broker),
+      ownership_{.barred = std::string(kNotProven)} {}
 
 EraChain EraKeeper::chain(rt::StopToken token) const {
   return {*broker_, {.token = token, .timeout = kEraCallTimeout}};
@@ -88,7 +88,7 @@ bool EraKeeper::is_outdated() const {
   const ImagePtr image = broker_->image();
   return (started_ && (metadata::takes_era_steps(*image) != takes_steps_ ||
                        metadata::doubt_of(*image) != doubt_)) ||
-         metadata::era_epoch_of(*image) != tenure_.era.value_or(config::Era()).first_epoch;
+         metadata::era_epoch_of(*image) != ownership_.era.value_or(config::Era()).first_epoch;
 }
 
 bool EraKeeper::take_settings() {
@@ -112,12 +112,13 @@ rt::Task<> EraKeeper::open_doubt(rt::StopToken token) const {
   std::ignore = co_await eras.set_doubt(metadata::era_of(*image), metadata::kOpenDoubt);
 }
 
-rt::Task<> EraKeeper::tell_of_move(rt::StopToken token) {
+rt::Task<> EraKeeper::report_move(rt::StopToken token) {
   if (!std::exchange(loaded_, true)) {
     step_at_start_ = step_in(*broker_->image());
-    co_await home_.load();
+    co_await location_.load();
   }
-  if (home_.move() != Move::kNone && home_.move() != Move::kNewDisk) co_await open_doubt(token);
+  if (location_.move() != Move::kNone && location_.move() != Move::kNewDisk)
+    co_await open_doubt(token);
 }
 
 // Only the last step can be missing in the store that all brokers use.
@@ -134,16 +135,16 @@ bool EraKeeper::sees_other_store() const {
   return lags_ >= kLagsOfOtherStore && broker_->loop0().now() < lags_count_until_;
 }
 
-rt::Task<tiering::Tenure> EraKeeper::judge_move(rt::StopToken token) {
-  const Move move = home_.move();
+rt::Task<tiering::StoreOwnership> EraKeeper::judge_move(rt::StopToken token) {
+  const Move move = location_.move();
   const auto doubt_is = [this](std::string_view doubt) {
     return metadata::doubt_of(*broker_->image()) == doubt;
   };
   // A new disk says nothing of the cluster, and a step by its broker would admit all the others.
   if (move == Move::kNewDisk && !sides_.stored && doubt_is(metadata::kNoDoubt)) {
     // Some broker must be able to take the first step after a restart.
-    if (!sides_.own) co_await home_.save(false);
-    co_return tiering::Tenure();
+    if (!sides_.own) co_await location_.save(false);
+    co_return tiering::StoreOwnership();
   }
   co_await open_doubt(token);
   const EraChain eras = chain(token);
@@ -156,28 +157,28 @@ rt::Task<tiering::Tenure> EraKeeper::judge_move(rt::StopToken token) {
       broker_->loop0().now() < *started_ + kLooksForAnswer * look) {
     // The next look tries again.
     if (asks && !doubt_is(metadata::kNoDoubt)) std::ignore = co_await eras.ask_for_step(sides_);
-    co_return tiering::Tenure{
+    co_return tiering::StoreOwnership{
         .barred =
             "this broker has a new disk, address or path, and waits some seconds for a sign of the "
             "store's owner",
         .is_waiting = true};
   }
   if (move == Move::kCopiedToOtherPlace) {
-    co_return tenure_of_copy(
+    co_return ownership_of_copy(
         "this broker runs on a copy of the disks at another address or path, and no other broker "
         "has shown that this cluster owns the store");
   }
   // Beside an older broker nobody can vouch yet.
-  if (!takes_steps_) co_return tiering::Tenure{.is_held = true};
+  if (!takes_steps_) co_return tiering::StoreOwnership{.is_held = true};
   if (move == Move::kNewDisk && sides_.own && has_other_active_broker(*broker_)) {
-    co_return tenure_of_copy(
+    co_return ownership_of_copy(
         "this broker has a new disk, and no other broker has shown that this cluster owns the "
         "store");
   }
   const EraChain::Done held = co_await eras.set_doubt(sides_.own, metadata::kHeldDoubt);
-  if (!held) co_return tiering::Tenure{.barred = held.error().message};
-  co_await home_.save(true);
-  co_return tiering::Tenure{.is_held = true};
+  if (!held) co_return tiering::StoreOwnership{.barred = held.error().message};
+  co_await location_.save(true);
+  co_return tiering::StoreOwnership{.is_held = true};
 }
 
 rt::Task<bool> EraKeeper::compare(rt::StopToken token) {
@@ -189,15 +190,15 @@ rt::Task<bool> EraKeeper::compare(rt::StopToken token) {
   takes_steps_ = metadata::takes_era_steps(*broker_->image());
   sides_ = sides.value_or(EraChain::Sides{.own = metadata::era_of(*broker_->image())});
   measure_lag(before);
-  tiering::Tenure next;
+  tiering::StoreOwnership next;
   if (sides_.own && sides_.own->is_copy) {
-    next = tenure_of_copy(
+    next = ownership_of_copy(
         "this cluster runs on a copy of the disks, or another has taken over its store");
   } else if (!sides) {
     next.barred = sides.error().message;
   } else if (sides_.parted()) {
     next.barred = "the store has a later state than this broker's metadata";
-  } else if (home_.move() != Move::kNone && step_in(*broker_->image()) == step_at_start_) {
+  } else if (location_.move() != Move::kNone && step_in(*broker_->image()) == step_at_start_) {
     next = co_await judge_move(token);
   } else if (takes_steps_ && sides_.stored && sides_.stored->era == sides_.own &&
              step_in(*broker_->image()) == step_at_start_ && has_crashed(*broker_) &&
@@ -209,7 +210,7 @@ rt::Task<bool> EraKeeper::compare(rt::StopToken token) {
     next.barred =
         "this broker did not stop cleanly, and waits some seconds for a sign of the store's owner";
     next.is_waiting = true;
-  } else if (home_.vouches() && is_held(*broker_)) {
+  } else if (location_.vouches() && is_held(*broker_)) {
     // The brokers that have moved started first. The next look tries again.
     std::ignore = co_await eras.set_doubt(sides_.own, metadata::kNoDoubt);
   }
@@ -221,22 +222,22 @@ rt::Task<bool> EraKeeper::compare(rt::StopToken token) {
   next.is_held = next.is_held || is_held(*broker_);
   next.is_unread = !sides;
   if (may_own && takes_steps_ && !proven_) next.barred = kNotProven;
-  tenure_ = std::move(next);
+  ownership_ = std::move(next);
   co_return may_own;
 }
 
 rt::Task<bool> EraKeeper::part(rt::StopToken token) {
-  ASSERT(tenure_.is_parting);
+  ASSERT(ownership_.is_parting);
   const EraChain eras = chain(token);
   const EraChain::Done begun = co_await eras.begin(sides_, true);
   if (begun) co_return true;
-  tenure_.barred += ", and " + begun.error().message;
+  ownership_.barred += ", and " + begun.error().message;
   // Beside an older release no era can begin, so the partitions must not wait for one.
   if (!metadata::has_eras_level(*broker_->image()) &&
       begun.error().kind != objects::Error::Kind::kConditionFailed) {
     proven_ = false;
-    tenure_ = tenure_of_copy(tenure_.barred);
-    tenure_.era = sides_.own;
+    ownership_ = ownership_of_copy(ownership_.barred);
+    ownership_.era = sides_.own;
   }
   co_return false;
 }
@@ -258,7 +259,7 @@ rt::Task<> EraKeeper::step(rt::StopToken token) {
       metadata::doubt_of(*broker_->image()) == metadata::kOpenDoubt || sides_.step_is_wanted();
   const bool owed = proven_ && std::exchange(owes_step_, false);
   if (proven_ && !takes_over && !awaited && !owed && !lacks_steps && !has_changed) {
-    co_return co_await home_.save(tenure_.is_held || is_held(*broker_));
+    co_return co_await location_.save(ownership_.is_held || is_held(*broker_));
   }
   const EraChain eras = chain(token);
   // Two steps show in the other store, if that is where the missing one has gone.
@@ -267,19 +268,19 @@ rt::Task<> EraKeeper::step(rt::StopToken token) {
   // Once it is proven, a broker goes on copying while the controller is away.
   if (!done) {
     owes_step_ = owes_step_ || owed;
-    if (!proven_) tenure_.barred = done.error().message;
+    if (!proven_) ownership_.barred = done.error().message;
     if (done.error().kind == objects::Error::Kind::kFull) allow_without_step();
     co_return;
   }
   // The former owner may write until its lease ends.
   if (takes_over) co_await rt::sleep_for(loop, tiering::kEraLease, token);
-  if (!tenure_.era) tenure_.era = metadata::era_of(*broker_->image());
+  if (!ownership_.era) ownership_.era = metadata::era_of(*broker_->image());
   last_step_ = step_in(*broker_->image());
   step_due_ = loop.now() + pause;
   changes_at_step_ = changes;
   proven_ = true;
-  tenure_.barred.clear();
-  co_await home_.save(tenure_.is_held || is_held(*broker_));
+  ownership_.barred.clear();
+  co_await location_.save(ownership_.is_held || is_held(*broker_));
 }
 
 }  // namespace moldau::broker

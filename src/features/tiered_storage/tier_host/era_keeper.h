@@ -10,8 +10,8 @@
 #include <optional>
 #include <string>
 
+#include "tier_host/broker_location.h"
 #include "tier_host/era_chain.h"
-#include "tier_host/home.h"
 
 namespace moldau::broker {
 
@@ -22,7 +22,7 @@ class EraKeeper {
  public:
   EraKeeper(BrokerServices& broker, base::Duration look_interval);
 
-  [[nodiscard]] const tiering::Tenure& tenure() const { return tenure_; }
+  [[nodiscard]] const tiering::StoreOwnership& ownership() const { return ownership_; }
   // Returns true if the metadata's era, its support for steps, or its suspicion of being a copy has
   // changed since the last compare().
   [[nodiscard]] bool is_outdated() const;
@@ -41,7 +41,7 @@ class EraKeeper {
   // Notifies the controller if this broker's disk, path or address has changed, so that the cluster
   // may be a copy. Each check of the store begins with this call, also while the store is
   // unreachable: the controller must know before anybody lowers moldau.version.
-  rt::Task<> tell_of_move(rt::StopToken token);
+  rt::Task<> report_move(rt::StopToken token);
   // Compares the metadata with the owner record and updates the ownership, without taking a step.
   // Returns true if this cluster may be the owner, in which case step() is to follow.
   [[nodiscard]] rt::Task<bool> compare(rt::StopToken token);
@@ -51,7 +51,7 @@ class EraKeeper {
   // Takes a step if one is due.
   rt::Task<> step(rt::StopToken token);
   // Allows writes in place of step(): a full store accepts no step, and only deletions make room.
-  void allow_without_step() { tenure_.barred.clear(); }
+  void allow_without_step() { ownership_.barred.clear(); }
 
  private:
   [[nodiscard]] EraChain chain(rt::StopToken token) const;
@@ -59,11 +59,11 @@ class EraKeeper {
   rt::Task<> open_doubt(rt::StopToken token) const;
   // Decides the ownership for a broker whose disk, path or address has changed, and that has seen
   // no step since.
-  [[nodiscard]] rt::Task<tiering::Tenure> judge_move(rt::StopToken token);
+  [[nodiscard]] rt::Task<tiering::StoreOwnership> judge_move(rt::StopToken token);
 
   BrokerServices* broker_;
   base::Duration look_interval_;
-  TierHome home_;
+  BrokerLocation location_;
   bool loaded_ = false;
   // The time of the first compare().
   std::optional<base::Instant> started_;
@@ -88,7 +88,7 @@ class EraKeeper {
   ImagePtr seen_;
   bool owes_step_ = false;
   EraChain::Sides sides_;
-  tiering::Tenure tenure_;
+  tiering::StoreOwnership ownership_;
 };
 
 }  // namespace moldau::broker

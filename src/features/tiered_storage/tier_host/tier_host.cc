@@ -78,7 +78,8 @@ class TierHost final : public Feature {
       co_await rt::call(loop(), shard.loop(), begin_on_loop(&shard.replicas()));
     }
     const tiering::Tier& tier = *find_tier(broker_->shard(0).replicas());
-    told_ = {.reading = tier.read_trouble(), .writing = tier.trouble(), .tenure = tier.tenure()};
+    told_ = {
+        .reading = tier.read_trouble(), .writing = tier.trouble(), .ownership = tier.ownership()};
     runs_ = true;
     co_return {};
   }
@@ -128,7 +129,7 @@ class TierHost final : public Feature {
   rt::Task<> join() override { co_await scope_.stop_and_join(); }
 
   void check_health(Health& health) const override {
-    if (runs_ && trouble_.judged && !trouble_.writing.empty() && !trouble_.tenure.is_waiting) {
+    if (runs_ && trouble_.judged && !trouble_.writing.empty() && !trouble_.ownership.is_waiting) {
       health.add(HealthKind::kTierStore, broker_->object_stores().url(), trouble_.writing);
     }
     if (is_held()) {
@@ -173,7 +174,7 @@ class TierHost final : public Feature {
   [[nodiscard]] rt::Loop& loop() const { return broker_->loop0(); }
   [[nodiscard]] objects::Store& store() const { return broker_->object_stores().of(loop()); }
   [[nodiscard]] bool can_write() const { return trouble_.judged && trouble_.writing.empty(); }
-  [[nodiscard]] bool is_held() const { return trouble_.tenure.is_held; }
+  [[nodiscard]] bool is_held() const { return trouble_.ownership.is_held; }
   [[nodiscard]] base::Duration look_interval() const {
     return std::max<base::Duration>(settings_.look_interval, kStoreLookMin);
   }
@@ -201,17 +202,17 @@ class TierHost final : public Feature {
     if ((trouble.writing != trouble_.writing || !trouble_.judged) && !scope_.stop_requested()) {
       if (trouble.writing.empty()) {
         LOG_INFO(loop().log(), "tier", "tiered storage uses {url}", store().url());
-      } else if (trouble.tenure.is_copy && trouble.reading.empty()) {
+      } else if (trouble.ownership.is_copy && trouble.reading.empty()) {
         LOG_ERROR(loop().log(), "tier", "tiered storage is read-only: {error}", trouble.writing);
-      } else if (trouble.tenure.is_waiting && trouble.reading.empty()) {
+      } else if (trouble.ownership.is_waiting && trouble.reading.empty()) {
         LOG_INFO(loop().log(), "tier", "tiered storage waits: {cause}", trouble.writing);
-      } else if (trouble_.writing.empty() || trouble_.tenure.is_waiting) {
+      } else if (trouble_.writing.empty() || trouble_.ownership.is_waiting) {
         LOG_WARN(loop().log(), "tier",
                  "tiered storage cannot be used: {error}; local records stay until it can",
                  trouble.writing);
       }
     }
-    if (trouble.tenure.is_held && !is_held()) {
+    if (trouble.ownership.is_held && !is_held()) {
       LOG_WARN(loop().log(), "tier", "deletions are on hold: {cause}", tiering::kHeldStore);
     }
     trouble_ = std::move(trouble);
@@ -233,8 +234,9 @@ class TierHost final : public Feature {
   // Partitions and readers need not wait for the rest of the first look.
   rt::Task<> tell_early() {
     if (trouble_.judged) co_return;
-    told_ = {
-        .writing = "this broker is probing the store", .judged = true, .tenure = eras_.tenure()};
+    told_ = {.writing = "this broker is probing the store",
+             .judged = true,
+             .ownership = eras_.ownership()};
     co_await tell_loops();
   }
 
@@ -242,23 +244,23 @@ class TierHost final : public Feature {
   rt::Task<std::string> check_writing() {
     bool may_own = co_await eras_.compare(scope_.token());
     co_await tell_early();
-    if (eras_.tenure().is_parting && co_await eras_.part(scope_.token())) {
+    if (eras_.ownership().is_parting && co_await eras_.part(scope_.token())) {
       may_own = co_await eras_.compare(scope_.token());
     }
-    if (!may_own) co_return eras_.tenure().barred;
+    if (!may_own) co_return eras_.ownership().barred;
     if (std::string unfit = co_await proof_.check_conditions(scope_.token()); !unfit.empty()) {
       if (proof_.found_full()) eras_.allow_without_step();
       co_return unfit;
     }
     co_await eras_.step(scope_.token());
-    co_return eras_.tenure().barred;
+    co_return eras_.ownership().barred;
   }
 
   rt::Task<> prove() {
     base::Backoff backoff(kProofPauseMin, kProofPauseMax);
     while (!scope_.stop_requested()) {
       outdated_ = false;
-      co_await eras_.tell_of_move(scope_.token());
+      co_await eras_.report_move(scope_.token());
       proven_id_ = proof_.wanted_id();
       const std::string reading = co_await proof_.check_marker(scope_.token());
       // A new store has raised moldau.version.
@@ -266,7 +268,7 @@ class TierHost final : public Feature {
       const std::string writing = reading.empty() ? co_await check_writing() : reading;
       if (scope_.stop_requested()) co_return;
       co_await publish(
-          {.reading = reading, .writing = writing, .judged = true, .tenure = eras_.tenure()});
+          {.reading = reading, .writing = writing, .judged = true, .ownership = eras_.ownership()});
       if (writing.empty()) backoff = base::Backoff(kProofPauseMin, kProofPauseMax);
       const base::Duration pause =
           writing.empty() ? std::min(look_interval(), kEraLookTime) : backoff.next();

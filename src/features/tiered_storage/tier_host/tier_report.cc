@@ -11,7 +11,7 @@ void TierReport::add(TieredPartitions& partitions) {
   partitions.for_each([&](TieredPartition& tiered) {
     const Partition& partition = tiered.partition();
     tiering::Status status = tiered.log().status();
-    if (tier.tenure().is_waiting) status.error.clear();
+    if (tier.ownership().is_waiting) status.error.clear();
     const std::string& error = status.error.empty() ? status.read_error : status.error;
     const auto name = [&] {
       return base::TopicPartition{partition.topic(), partition.id().partition}.to_string();

@@ -30,7 +30,7 @@ rt::Task<bool> is_behind_manifest(ReplicaManager* replicas, base::TopicIdPartiti
   };
   const tiering::Tier* tier = find_tier(*replicas);
   if (tier == nullptr || !tier->read_trouble().empty() || !is_current()) co_return false;
-  if (tier->tenure().is_parting) co_return false;  // The new era raises all epochs at once.
+  if (tier->ownership().is_parting) co_return false;  // The new era raises all epochs at once.
   const tiering::Archive archive = tier->archive(id, {.timeout = std::chrono::seconds(1)});
   const auto stored = co_await archive.load();
   if (!stored) co_return false;

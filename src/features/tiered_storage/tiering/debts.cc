@@ -43,7 +43,7 @@ bool is_cleaner_than(const storage::Log& log, const tier::Manifest& stored) {
   return is_compacted_further(log, stored) && !has_lost_part_of(log, stored);
 }
 
-bool cannot_mend_from(const storage::Log& log, const tier::Manifest& stored) {
+bool cannot_repair_from(const storage::Log& log, const tier::Manifest& stored) {
   return has_lost_part_of(log, stored) && is_compacted_further(log, stored) &&
          (!is_backup(log) || log.compaction_marks().purged_upto > stored.end);
 }

@@ -33,7 +33,7 @@ void raise_switches(tier::Manifest& manifest, std::int64_t switches);
 // Returns whether the log has lost stored records that it must not download, because deleted
 // records would come back for good: the store lacks a tombstone that is purged, or no cleaner would
 // remove them again.
-[[nodiscard]] bool cannot_mend_from(const storage::Log& log, const tier::Manifest& stored);
+[[nodiscard]] bool cannot_repair_from(const storage::Log& log, const tier::Manifest& stored);
 
 // Returns a clause that says which deleted records the store still has, or an empty string if it
 // has none.

@@ -26,7 +26,7 @@ rt::Task<Result<std::optional<StoredEra>>> read_era(objects::Store* store, std::
     co_return std::nullopt;
   }
   if (!object) co_return std::unexpected(std::move(object).error());
-  auto mark = tier::decode<tier::EraMark>(object->bytes.span());
+  auto mark = tier::decode<tier::OwnerRecord>(object->bytes.span());
   const std::optional<config::Era> era = mark ? config::Era::parse(mark->era) : std::nullopt;
   if (!era || era->chain != chain || mark->highest_epoch < era->first_epoch) {
     co_return refusal("the object " + key +
@@ -39,8 +39,8 @@ rt::Task<Result<std::optional<StoredEra>>> read_era(objects::Store* store, std::
 // The broker's verdict may be old, as in a process that was paused during a take-over.
 rt::Task<Result<void>> EraGate::admit(objects::Limit limit) {
   if (base::planted(base::PlantedBug::kCopyChangesStore)) co_return Result<void>();
-  if (!tier_->tenure().barred.empty()) co_return not_admitted(tier_->tenure().barred);
-  const std::optional<config::Era> own = tier_->tenure().era;
+  if (!tier_->ownership().barred.empty()) co_return not_admitted(tier_->ownership().barred);
+  const std::optional<config::Era> own = tier_->ownership().era;
   const base::Instant began = tier_->loop().now();
   if (!own || began < open_until_) co_return Result<void>();
   const auto found = co_await read_era(store_, tier_->cluster_id(), own->chain, limit);

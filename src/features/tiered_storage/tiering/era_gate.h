@@ -9,14 +9,14 @@
 #include "config/era.h"
 #include "objects/store.h"
 #include "rt/loop.h"
-#include "tier/era_mark.h"
+#include "tier/owner_record.h"
 #include "tiering/tier.h"
 
 namespace moldau::tiering {
 
 struct StoredEra {
   config::Era era;
-  tier::EraMark mark;
+  tier::OwnerRecord mark;
   objects::Version version;
 };
 // Reads the owner record of a chain of eras. Returns nullopt if the store has the cluster's marker

@@ -62,8 +62,9 @@ void turn_tier_off(World& world) {
 }
 
 void visit_in_new_era(Replica& copy) {
-  copy.tier().update(copy.tier().settings(),
-                     {.judged = true, .tenure = {.era = config::Era{.first_epoch = copy.epoch}}});
+  copy.tier().update(
+      copy.tier().settings(),
+      {.judged = true, .ownership = {.era = config::Era{.first_epoch = copy.epoch}}});
   Facts facts = copy.facts();
   facts.era_epoch = copy.epoch;
   if (copy.log().options().cleanup_compact) facts.settings = {{"cleanup.policy", "compact"}};
@@ -170,7 +171,7 @@ TEST(TieredLog, SetsAsideOnlyTheUploadsThatAHeldClusterLacks) {
     Replica moved(world);
     die_before_commit(world, original);
     moved.follow(original, Offset(lacks ? 5 : 6));
-    moved.tier().update(moved.tier().settings(), {.judged = true, .tenure = {.is_held = true}});
+    moved.tier().update(moved.tier().settings(), {.judged = true, .ownership = {.is_held = true}});
     ASSERT_TRUE(moved.sync());
     EXPECT_EQ(world.rescued().size(), lacks ? 1U : 0U);
   }
@@ -198,7 +199,8 @@ TEST(TieredLog, AnOriginalGetsNoErasedKeyBackFromItsCopy) {
   visit_in_new_era(copy);
 
   original.restart(true);
-  original.tier().update(original.tier().settings(), {.judged = true, .tenure = {.is_copy = true}});
+  original.tier().update(original.tier().settings(),
+                         {.judged = true, .ownership = {.is_copy = true}});
   EXPECT_FALSE(original.run(original.log().read({.from = Offset(0), .upto = Offset(1)})));
   original.epoch = LeaderEpoch(2'000'000);
   visit_in_new_era(original);
@@ -293,7 +295,7 @@ void expect_no_erased_key_from_copy(LeaderEpoch epoch_of_copy, const std::string
   visit_in_new_era(copy);
 
   later.restart(true);
-  later.tier().update(later.tier().settings(), {.judged = true, .tenure = {.is_copy = true}});
+  later.tier().update(later.tier().settings(), {.judged = true, .ownership = {.is_copy = true}});
   EXPECT_FALSE(later.run(later.log().read({.from = Offset(0), .upto = Offset(1)})));
   later.epoch = LeaderEpoch(2'000'000);
   visit_in_new_era(later);

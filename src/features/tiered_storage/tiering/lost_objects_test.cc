@@ -109,7 +109,7 @@ TEST(LostObjects, ALeaderWritesAgainWhatItsDiskHas) {
       world.spoil(key);
       if (!damaged) world.bucket.objects().erase(key);
       const Offset from = tier::parse_object_key(key).value_or(tier::ObjectId()).base;
-      replica.tiered().mend({from, from + 1});
+      replica.tiered().schedule_repair({from, from + 1});
       replica.tiered().copy_now();
       EXPECT_EQ(replica.tiered().status().copied_upto, from);
       ASSERT_TRUE(replica.visit()) << replica.tiered().status().error;
@@ -136,7 +136,7 @@ TEST(LostObjects, AFollowerWritesAgainOnlyWhatIsLost) {
   world.bucket.objects().erase(key);
   std::vector<std::string> changed;
   world.bucket.changed = [&](const std::string& one) { changed.push_back(one); };
-  follower.tiered().mend({Offset(0), Offset(35)});
+  follower.tiered().schedule_repair({Offset(0), Offset(35)});
   world.simulation.run_for(1min);
   ASSERT_TRUE(follower.visit(false));
   EXPECT_EQ(changed, std::vector{key});

@@ -85,7 +85,8 @@ TEST(Orphans, AHeldClusterDeletesNone) {
   world.bucket.objects()[key].bytes = bytes;
   world.simulation.run_for(11min);
   for (const bool held : {true, false}) {
-    replica.tier().update(replica.tier().settings(), {.judged = true, .tenure = {.is_held = held}});
+    replica.tier().update(replica.tier().settings(),
+                          {.judged = true, .ownership = {.is_held = held}});
     ASSERT_TRUE(replica.visit());
     EXPECT_EQ(world.bucket.objects().contains(key), held);
   }

@@ -286,7 +286,7 @@ RemoteView::Step<storage::ReadResult> RemoteView::try_read(storage::ReadRequest 
       return std::unexpected(covered.error());
     request.upto = std::min(request.upto, sure);
   }
-  if (tier_->tenure().is_copy && request.from < log_->local_log_start_offset()) {
+  if (tier_->ownership().is_copy && request.from < log_->local_log_start_offset()) {
     const base::Offset common =
         tier::common_end(*manifest_, log_->epochs().entries(), log_->end_offset());
     if (request.from >= common || owner_may_revive(*log_, *manifest_, common)) {

@@ -44,7 +44,7 @@ Tier::Tier(rt::Loop& loop, Parts parts)
                            "true and the moldau.tier.* settings of the other brokers"
                          : "this broker has not reached the store yet";
   trouble_.writing = trouble_.reading;
-  trouble_.tenure.barred = trouble_.reading;
+  trouble_.ownership.barred = trouble_.reading;
   if (parts_.store != nullptr) gate_ = std::make_unique<EraGate>(*this, *parts_.store);
 }
 
@@ -65,11 +65,11 @@ rt::Task<> Tier::wait_judged(base::Instant deadline, rt::StopToken token) {
 void Tier::update(config::TierSettings settings, Trouble trouble) {
   parts_.settings = std::move(settings);
   trouble_ = std::move(trouble);
-  if (base::planted(base::PlantedBug::kCopyChangesStore) && trouble_.tenure.is_copy) {
+  if (base::planted(base::PlantedBug::kCopyChangesStore) && trouble_.ownership.is_copy) {
     trouble_.writing = trouble_.reading;
   }
-  has_compared_ = has_compared_ || (trouble_.reading.empty() && !trouble_.tenure.is_unread &&
-                                    !trouble_.tenure.is_parting);
+  has_compared_ = has_compared_ || (trouble_.reading.empty() && !trouble_.ownership.is_unread &&
+                                    !trouble_.ownership.is_parting);
   judged_.notify_all();
 }
 

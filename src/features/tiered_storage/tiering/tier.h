@@ -58,7 +58,7 @@ inline constexpr const char* kFullStore =
 
 // Says whether this cluster owns the object store, and so may change it. A cluster on a copy of
 // another's disks does not (docs/internals/eras.md).
-struct Tenure {
+struct StoreOwnership {
   std::optional<config::Era> era;
   // A clause that says why this broker may not change the store. Empty if it may.
   std::string barred;
@@ -76,7 +76,7 @@ struct Tenure {
   // then adds records, but deletes none.
   bool is_held = false;
 
-  friend bool operator==(const Tenure&, const Tenure&) = default;
+  friend bool operator==(const StoreOwnership&, const StoreOwnership&) = default;
 };
 
 // Says what keeps this broker from reading and writing the store. Each reason is a clause, and is
@@ -89,7 +89,7 @@ struct Trouble {
   bool judged = false;
   // The key of the store's id object, by which the broker has checked the store.
   std::string marker = {};
-  Tenure tenure = {};
+  StoreOwnership ownership = {};
 
   friend bool operator==(const Trouble&, const Trouble&) = default;
 };
@@ -120,7 +120,7 @@ class Tier {
   // cluster's and to honour conditional writes.
   [[nodiscard]] const std::string& trouble() const { return trouble_.writing; }
   [[nodiscard]] const std::string& read_trouble() const { return trouble_.reading; }
-  [[nodiscard]] const Tenure& tenure() const { return trouble_.tenure; }
+  [[nodiscard]] const StoreOwnership& ownership() const { return trouble_.ownership; }
   // Returns when the broker has checked the store for the first time, or at the deadline.
   [[nodiscard]] rt::Task<> wait_judged(base::Instant deadline, rt::StopToken token);
   void update(config::TierSettings settings, Trouble trouble);
@@ -153,12 +153,12 @@ class Tier {
 };
 
 // Releases one unit of a semaphore when it is destroyed. The caller must have acquired that unit.
-class Turn {
+class SemaphorePermit {
  public:
-  explicit Turn(rt::Semaphore& semaphore) : semaphore_(&semaphore) {}
-  Turn(const Turn&) = delete;
-  Turn& operator=(const Turn&) = delete;
-  ~Turn() { semaphore_->release(1); }
+  explicit SemaphorePermit(rt::Semaphore& semaphore) : semaphore_(&semaphore) {}
+  SemaphorePermit(const SemaphorePermit&) = delete;
+  SemaphorePermit& operator=(const SemaphorePermit&) = delete;
+  ~SemaphorePermit() { semaphore_->release(1); }
 
  private:
   rt::Semaphore* semaphore_;

@@ -145,7 +145,7 @@ void TieredLog::copy_now() {
   wants_visit_();
 }
 
-void TieredLog::mend(storage::OffsetRange range) {
+void TieredLog::schedule_repair(storage::OffsetRange range) {
   if (range.upto <= log_->local_log_start_offset() || suspects_.size() == kSuspectsMax) return;
   if (suspects_.empty()) mend_at_ = tier_->loop().now() + kMendAfter;
   suspects_[range.from] = range.upto;
@@ -183,7 +183,7 @@ Status TieredLog::status() const {
   base::Timestamp whole_at = leading.since;
   if (const auto& stored = leading.manifest; stored != nullptr && leading.version) {
     status.confirmed = leading.confirmed && !leading.stale &&
-                       (stored->start >= status.log_start || tier_->tenure().is_held) &&
+                       (stored->start >= status.log_start || tier_->ownership().is_held) &&
                        !is_of_removed_tier(*stored, leading.switches);
     status.copied_upto = stored->end;
     if (awaits_mending_) status.copied_upto = std::min(stored->end, suspects_.begin()->first);
@@ -227,7 +227,8 @@ TieredLog::Done TieredLog::open_archive(Visit& visit, bool writes) const {
   if (!trouble.empty()) return refusal(trouble);
   // A former owner's lease must not cover the leader epochs of its era as a copy: they would fence
   // the new owner.
-  if (writes && visit.facts.era_epoch > tier_->tenure().era.value_or(config::Era()).first_epoch) {
+  if (writes &&
+      visit.facts.era_epoch > tier_->ownership().era.value_or(config::Era()).first_epoch) {
     return std::unexpected(
         objects::Error{.kind = objects::Error::Kind::kUnavailable,
                        .message = "this broker has not compared its new era with the store yet"});
@@ -309,8 +310,8 @@ rt::Task<TieredLog::Done> TieredLog::run(Visit* visit) {
     CO_TRY(of_log(co_await access_.save(storage::Standing::kKnown)));
   }
   if (!co_await tier_->visits().acquire(1, visit->token())) co_return stopped();
-  const Turn turn(tier_->visits());
-  if (!visit->suspects.empty()) CO_TRY(co_await mend_suspects(visit));
+  const SemaphorePermit permit(tier_->visits());
+  if (!visit->suspects.empty()) CO_TRY(co_await repair_suspects(visit));
   if (facts.leads) co_return co_await lead(visit);
   const base::Offset expired = CO_TRY(of_log(co_await access_.locally_expired()));
   if (expired <= log_->local_log_start_offset() || log_->lost_from()) co_return Done();
@@ -450,7 +451,7 @@ rt::Task<TieredLog::Done> TieredLog::check_has_manifest(Visit* visit) {
 }
 
 rt::Task<TieredLog::Done> TieredLog::commit(Visit* visit, tier::Manifest next) {
-  if (tier_->tenure().is_held && leading_.version && manifest().state == tier::State::kLive) {
+  if (tier_->ownership().is_held && leading_.version && manifest().state == tier::State::kLive) {
     // The original would drop these records from its disks, and the store has never had them.
     if (manifest().end < std::min(next.start, opened_end_)) co_return refusal(kHeldStore);
     if (const auto from = given_up_from(manifest(), next)) {
@@ -458,8 +459,8 @@ rt::Task<TieredLog::Done> TieredLog::commit(Visit* visit, tier::Manifest next) {
     }
   }
   // A sweep goes by this log's start, which says nothing about the records of another cluster.
-  const bool succeeds_other =
-      is_of_earlier_era(manifest(), visit->facts) || (tier_->tenure().is_held && !leading_.claimed);
+  const bool succeeds_other = is_of_earlier_era(manifest(), visit->facts) ||
+                              (tier_->ownership().is_held && !leading_.claimed);
   if (succeeds_other && leading_.version && manifest().state == tier::State::kLive &&
       !is_of_removed_tier(manifest(), visit->facts.switches.value_or(0))) {
     const Done kept = co_await rescue_last_uploads(tier_, id_, log_, manifest(), visit->token());
@@ -639,7 +640,7 @@ rt::Task<TieredLog::Done> TieredLog::expire(Visit* visit) {
         .garbage_due = garbage_due(*visit)};
   };
   // Copying cannot go on behind a gap.
-  const bool waits = tier_->tenure().is_held && log_->log_start_offset() <= manifest().end;
+  const bool waits = tier_->ownership().is_held && log_->log_start_offset() <= manifest().end;
   if (!waits && tier::Expiry(manifest(), terms()).is_due(manifest())) {
     CO_TRY(co_await claim(visit));
     // What is known of the uncopied bytes of a log that is not loaded may be too much.
@@ -673,7 +674,7 @@ rt::Task<TieredLog::Done> TieredLog::clean_up(Visit* visit) {
   };
   const base::Instant began = tier_->loop().now();
   // A held cluster deletes no record in the store, and an orphan may be the last copy of some.
-  const bool sweeps = !tier_->tenure().is_held &&
+  const bool sweeps = !tier_->ownership().is_held &&
                       (began >= leading_.sweep_at ||
                        (leading_.sweep_above && log_->log_start_offset() > *leading_.sweep_above));
   const bool commits =
@@ -711,7 +712,7 @@ rt::Task<TieredLog::Done> TieredLog::clean_up(Visit* visit) {
 }
 
 rt::Task<TieredLog::Done> TieredLog::wind_down(Visit* visit) {
-  if (!leading_.winds_down || tier_->tenure().is_held) co_return Done();
+  if (!leading_.winds_down || tier_->ownership().is_held) co_return Done();
   CO_TRY(open_archive(*visit, true));
   CO_TRY(co_await look_again(visit));
   CO_TRY(co_await load(visit));

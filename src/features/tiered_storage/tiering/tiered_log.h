@@ -86,7 +86,7 @@ class TieredLog {
   [[nodiscard]] rt::Task<Result<base::Offset>> shared_end();
   // Schedules a repair, which runs within a minute or at copy_now(). It checks the objects of the
   // range, and uploads again what the store has lost and this replica has.
-  void mend(storage::OffsetRange range);
+  void schedule_repair(storage::OffsetRange range);
 
   // --- For the owner. The log must outlive the tasks, which end soon after interrupt() or close().
   enum class Outcome : std::uint8_t { kDone, kMore, kFailed };
@@ -219,7 +219,7 @@ class TieredLog {
   rt::Task<Done> write_again(Visit* visit, tier::Segment segment);
   rt::Task<Result<base::SharedBytes>> read_chunk(Visit* visit, tier::Segment segment,
                                                  std::size_t index);
-  rt::Task<Done> mend_suspects(Visit* visit);
+  rt::Task<Done> repair_suspects(Visit* visit);
   rt::Task<Done> cover_loss(Visit* visit);
 
   // tiered_log_sweep.cc

@@ -40,7 +40,7 @@ Result<std::vector<record::StoredBatch>> stored_batches(const base::ByteChain& b
 // At a start the store may be read before it is known to be fit for writing.
 rt::Task<> wait_for_probe(const Tier* tier, rt::StopToken token) {
   const base::Instant deadline = tier->loop().now() + kProbeWaitMax;
-  while (!tier->trouble().empty() && !tier->tenure().is_copy && tier->loop().now() < deadline &&
+  while (!tier->trouble().empty() && !tier->ownership().is_copy && tier->loop().now() < deadline &&
          co_await rt::sleep_for(tier->loop(), kProbeLook, token)) {
   }
 }
@@ -49,7 +49,7 @@ rt::Task<> wait_for_probe(const Tier* tier, rt::StopToken token) {
 rt::Task<> wait_for_era(const Tier* tier, base::LeaderEpoch era_epoch, base::Instant deadline,
                         rt::StopToken token) {
   while (!tier->read_trouble().empty() &&
-         tier->tenure().era.value_or(config::Era()).first_epoch < era_epoch &&
+         tier->ownership().era.value_or(config::Era()).first_epoch < era_epoch &&
          tier->loop().now() < deadline && co_await rt::sleep_for(tier->loop(), kProbeLook, token)) {
   }
 }
@@ -61,7 +61,7 @@ rt::Task<Result<bool>> lacks_records_of(Copies copies, bool acknowledged) {
   const tier::Manifest* stored = copies.manifest;
   const base::Offset end = log->end_offset();
   if (end > stored->end || (end == stored->end && !log->lost_from())) co_return false;
-  if (end == stored->end && cannot_mend_from(*log, *stored)) co_return false;
+  if (end == stored->end && cannot_repair_from(*log, *stored)) co_return false;
   if (acknowledged && CO_TRY(co_await same_upto(copies, end)) < end) co_return false;
   const storage::TierAccess access(*log);
   CO_TRY(of_log(co_await access.load()));
@@ -104,7 +104,7 @@ rt::Task<Result<void>> drop_other_history(Copies copies, bool may_have_gone_back
 }
 
 bool may_be_foreign(const Tier& tier, const tier::Manifest& stored, const Facts& facts) {
-  return tier.tenure().is_copy ||
+  return tier.ownership().is_copy ||
          config::begins_between(facts.era_epoch, stored.leader_epoch, facts.epoch);
 }
 
@@ -158,7 +158,7 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   co_await tier_->wait_judged(deadline, visit->token());
   co_await wait_for_era(tier_, visit->facts.era_epoch, deadline, visit->token());
   CO_TRY(open_archive(*visit, false));
-  if (tier_->tenure().is_parting) {
+  if (tier_->ownership().is_parting) {
     *look = Look::kMust;
     co_return refusal(tier_->trouble());
   }
@@ -307,7 +307,8 @@ rt::Task<TieredLog::Done> TieredLog::begin_from(Visit* visit, tier::Manifest sto
     const Done checked = co_await check_objects(visit, &stored, local, true);
     if (!checked && !is_lasting(checked.error())) co_return checked;
     // The disk may have the last good copy, and can mend the object only after a take-over.
-    if (!checked && !tier_->tenure().barred.empty()) co_return refusal(tier_->tenure().barred);
+    if (!checked && !tier_->ownership().barred.empty())
+      co_return refusal(tier_->ownership().barred);
     if (!checked) {
       LOG_ERROR(tier_->loop().log(), "tier",
                 "{topic}-{partition} goes on from objects of which some are missing or damaged; "
@@ -334,7 +335,7 @@ rt::Task<TieredLog::Done> TieredLog::begin_from(Visit* visit, tier::Manifest sto
 // For a log that leads as it is. With other replicas it forgets its loss then, and they copy it.
 rt::Task<TieredLog::Done> TieredLog::keep_what_is_lost(Visit* visit, tier::Manifest stored) {
   if (!log_->lost_from()) co_return Done();
-  const bool replaces = is_worse_than_backup(*log_, stored) || cannot_mend_from(*log_, stored);
+  const bool replaces = is_worse_than_backup(*log_, stored) || cannot_repair_from(*log_, stored);
   if (replaces && !visit->facts.sole && visit->facts.last_hope) {
     co_await wait_for_probe(tier_, visit->token());
     if (!tier_->trouble().empty()) co_return refusal(tier_->trouble());
@@ -378,7 +379,7 @@ rt::Task<Result<storage::Seed>> TieredLog::seed_of_leader(Visit* visit, base::Of
   // Only the manifest of the present leader is known to agree with its log.
   const bool agrees = stored.manifest.leader_epoch == visit->facts.epoch ||
                       stored.manifest.state == tier::State::kTakenOver;
-  if (!stored.version || (!agrees && !tier_->tenure().is_copy) || stored.manifest.end < least) {
+  if (!stored.version || (!agrees && !tier_->ownership().is_copy) || stored.manifest.end < least) {
     co_return refusal("the store has no manifest of the present leader yet");
   }
   view_->publish(std::make_shared<const tier::Manifest>(stored.manifest));

@@ -93,7 +93,7 @@ tier::CopyPlan TieredLog::plan(const Visit& visit, base::Offset expired) const {
 bool TieredLog::is_due_for_rewrite() const {
   return log_->wanted().empty() && is_cleaner_than(*log_, manifest()) &&
          (!is_backup(*log_) ||
-          (!tier_->tenure().is_held && tier_->loop().now() >= leading_.rewrite_at));
+          (!tier_->ownership().is_held && tier_->loop().now() >= leading_.rewrite_at));
 }
 
 rt::Task<TieredLog::Done> TieredLog::copy(Visit* visit, base::Offset expired) {
@@ -198,7 +198,7 @@ rt::Task<Result<bool>> TieredLog::copy_segment(Visit* visit, tier::Manifest* nex
                                                logstate::ProducerState* producers,
                                                base::Offset upto) {
   if (!co_await tier_->copies().acquire(1, visit->token())) co_return stopped();
-  const Turn turn(tier_->copies());
+  const SemaphorePermit permit(tier_->copies());
   rt::Loop& loop = tier_->loop();
   const base::Offset from = next->end;
   const std::size_t bytes_max = segment_bytes(*visit);
@@ -250,7 +250,7 @@ rt::Task<Result<bool>> TieredLog::copy_segment(Visit* visit, tier::Manifest* nex
 
 rt::Task<TieredLog::Done> TieredLog::merge(Visit* visit, tier::Manifest* next,
                                            tier::BuiltSegment* newest) {
-  while (!tier_->tenure().is_held) {
+  while (!tier_->ownership().is_held) {
     const std::size_t count =
         tier::segments_to_merge(*next, segment_bytes(*visit), visit->config().segment_time.count());
     if (count == 0) break;

@@ -57,7 +57,7 @@ rt::Task<TieredLog::Done> TieredLog::write_again(Visit* visit, tier::Segment seg
   }
   if (!visit->reads_back || !tier_->trouble().empty()) co_return unfit(key);
   if (!co_await tier_->copies().acquire(1, visit->token())) co_return stopped();
-  const Turn turn(tier_->copies());
+  const SemaphorePermit permit(tier_->copies());
   base::ByteChain batches;
   for (std::size_t i = 0; i < segment.chunks.size(); ++i) {
     auto chunk = co_await read_chunk(visit, segment, i);
@@ -84,7 +84,7 @@ rt::Task<TieredLog::Done> TieredLog::check_segment(Visit* visit, tier::Segment s
   bool whole = size == segment.bytes();
   if (whole && visit->reads_back) {
     if (!co_await tier_->copies().acquire(1, visit->token())) co_return stopped();
-    const Turn turn(tier_->copies());
+    const SemaphorePermit permit(tier_->copies());
     // The first download may be what is damaged.
     whole = false;
     for (int attempt = 0; attempt < 2 && !whole; ++attempt) {
@@ -125,7 +125,7 @@ rt::Task<TieredLog::Done> TieredLog::check_objects(Visit* visit, const tier::Man
 
 // Any replica writes batches again under their old key. An index, a page, or batches that
 // compaction has changed take a new commit, for which the leader copies its log from there on.
-rt::Task<TieredLog::Done> TieredLog::mend_suspects(Visit* visit) {
+rt::Task<TieredLog::Done> TieredLog::repair_suspects(Visit* visit) {
   CO_TRY(open_archive(*visit, true));
   const Stored stored = CO_TRY(co_await visit->store().load());
   CO_TRY(check_is_ours(stored.manifest, base::LeaderEpoch(INT32_MAX)));
@@ -137,7 +137,7 @@ rt::Task<TieredLog::Done> TieredLog::mend_suspects(Visit* visit) {
     if (!is_lasting(checked.error()) || !tier_->trouble().empty()) co_return checked;
     const bool has_rest =
         std::max(from, log_->log_start_offset()) >= log_->local_log_start_offset();
-    if (has_rest && tier_->tenure().is_held) co_return refusal(kHeldStore);
+    if (has_rest && tier_->ownership().is_held) co_return refusal(kHeldStore);
     if (has_rest && !visit->copies_again_from) visit->copies_again_from = from;
   }
   co_return Done();
@@ -153,7 +153,7 @@ bool TieredLog::waits_for_rewrite(const tier::Manifest& stored) {
 
 rt::Task<TieredLog::Done> TieredLog::offload(Visit* visit, base::Offset upto, bool whole_segments) {
   // The store's owner deletes objects without regard to a copy.
-  if (whole_segments && !tier_->tenure().barred.empty()) co_return Done();
+  if (whole_segments && !tier_->ownership().barred.empty()) co_return Done();
   const std::uint64_t past = log_->past_changes();
   CO_TRY(co_await find_marker(&tier_->store(), tier::marker_key(tier_->cluster_id()),
                               {.token = visit->token()}));
@@ -209,7 +209,7 @@ rt::Task<TieredLog::Done> TieredLog::offload(Visit* visit, base::Offset upto, bo
 // A leader has lost local records that no other replica has. Readers get them from the store,
 // unless deleted ones would come back with them.
 rt::Task<TieredLog::Done> TieredLog::cover_loss(Visit* visit) {
-  if (leading_.claimed && visit->facts.sole && cannot_mend_from(*log_, manifest())) {
+  if (leading_.claimed && visit->facts.sole && cannot_repair_from(*log_, manifest())) {
     CO_TRY(co_await set_aside(visit, manifest(), base::Offset(0),
                               "its only replica has lost records, and will replace this backup, "
                               "which has keys that are deleted"));

@@ -371,7 +371,7 @@ ApiError add_letter_authors(const View& view, const Resource& wanted, const Chan
   if (wanted.resource_type != std::to_underlying(ResourceType::kGroup)) return {};
   Changed authors;
   for (const auto& [key, value] : changed) {
-    if (config::orders_letters(key)) authors[key] = std::nullopt;
+    if (config::is_dead_letter_key(key)) authors[key] = std::nullopt;
   }
   for (const auto& setting : wanted.configs) {
     if (!authors.contains(setting.name) || !changed.at(setting.name)) continue;

@@ -302,7 +302,8 @@ PartitionChange change_of(const View& view, const metadata::Topic& topic,
       .whereabouts =
           [&view, is_active = std::move(is_active)](BrokerId broker,
                                                     const base::DirectoryId& directory) {
-            metadata::Whereabouts found = metadata::whereabouts_of(view.image(), broker, directory);
+            metadata::ReplicaLocation found =
+                metadata::location_of_replica(view.image(), broker, directory);
             if (is_active) found.active = is_active(broker);
             return found;
           },

@@ -141,7 +141,7 @@ bool begins_lineage(const View& view, const metadata::Image& after) {
   return !has_link_state(view.image()) && has_link_state(after) &&
          view.version().controller_registration() &&
          !census_of(view.settings, after).may_roll_back &&
-         !reason_not_supported(view, kMoldauVersionFeature, metadata::kLineageLevel);
+         !reason_not_supported(view, kMoldauVersionFeature, metadata::kPromotionHistoryLevel);
 }
 
 // The directory of a node that is alone still opens in Kafka.
@@ -156,15 +156,15 @@ std::int16_t level_for_plain_state(const View& view, const metadata::Image& afte
 std::int16_t level_for(const View& view, const metadata::Image& after, bool decrypts) {
   const std::int16_t now = view.image().feature_level(kMoldauVersionFeature);
   if (!has_own_state(after)) return 0;
-  const bool had_lineage = now >= metadata::kLineageLevel;
+  const bool had_lineage = now >= metadata::kPromotionHistoryLevel;
   if (!topics_with_schema_keys(after).empty()) return metadata::kSchemaChecksLevel;
   const bool ends_checks =
       now >= metadata::kSchemaChecksLevel && !topics_with_schema_keys(view.image()).empty();
-  if (ends_checks && has_link_state(after)) return metadata::kLineageLevel;
+  if (ends_checks && has_link_state(after)) return metadata::kPromotionHistoryLevel;
   const bool ends_lineage =
       had_lineage && (ends_checks || has_link_state(view.image())) && !has_link_state(after);
   if (had_lineage && !ends_lineage) return now;
-  if (begins_lineage(view, after)) return metadata::kLineageLevel;
+  if (begins_lineage(view, after)) return metadata::kPromotionHistoryLevel;
   if (!encrypted_links(after).empty()) return metadata::kEncryptedLinksLevel;
   if (now > 0 && !decrypts && !ends_lineage) return now;
   return level_for_plain_state(view, after);
@@ -180,7 +180,8 @@ std::int16_t level_without_rack_rules(const View& view, const metadata::Image& a
   if (has_tier) return metadata::kInlineIndexesLevel;
   if (!has_own_state(after)) return 0;
   if (!topics_with_schema_keys(after).empty()) return metadata::kSchemaChecksLevel;
-  return has_link_state(after) ? metadata::kLineageLevel : level_for_plain_state(view, after);
+  return has_link_state(after) ? metadata::kPromotionHistoryLevel
+                               : level_for_plain_state(view, after);
 }
 
 bool sets_rack_rule(const metadata::Record& record) {
@@ -415,7 +416,7 @@ void add_own_level(const View& view, std::vector<metadata::Record>& records) {
   }
   const auto matters = [&](const metadata::Record& record) {
     return is_encryption_mark(record, true) ||
-           (now < metadata::kLineageLevel && sets_link_state(record)) ||
+           (now < metadata::kPromotionHistoryLevel && sets_link_state(record)) ||
            (now < metadata::kSchemaChecksLevel && sets_schema_key(record)) ||
            (now > 0 ? removes_own_state(view.image(), record) : may_raise_level(record));
   };

@@ -26,7 +26,7 @@ class PartitionChange {
 
   struct Rules {
     // Of a replica in that directory.
-    std::function<metadata::Whereabouts(base::BrokerId, const base::DirectoryId&)> whereabouts;
+    std::function<metadata::ReplicaLocation(base::BrokerId, const base::DirectoryId&)> whereabouts;
     std::function<base::DirectoryId(base::BrokerId)> default_directory;
     metadata::MetadataVersion version;
     metadata::Minimum minimum{};

@@ -41,7 +41,7 @@ struct World {
             {.whereabouts =
                  [this](BrokerId broker, const base::DirectoryId& directory) {
                    const bool lost = directory == base::kDirectoryLost;
-                   return metadata::Whereabouts{
+                   return metadata::ReplicaLocation{
                        .active = alive.contains(broker.value()),
                        .place = lost ? metadata::Place::kLost : metadata::Place::kOnline};
                  },

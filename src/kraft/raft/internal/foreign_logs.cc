@@ -19,7 +19,7 @@ constexpr std::string_view kLostQuorumRemedy =
 constexpr int kElectionsBesideForeignLeader = 5;
 
 template <class Message>
-void sign(Message& message, const Lineage& own) {
+void sign(Message& message, const LogIdentity& own) {
   std::visit(
       [&own](auto& each) {
         if constexpr (requires { each.sender; }) each.sender = each.sender.value_or(own);
@@ -50,8 +50,8 @@ bool has_forgotten(const EpochHistory& history, OffsetAndEpoch end) {
 
 }  // namespace
 
-Lineage Raft::lineage(base::LeaderEpoch marked) const {
-  Lineage own{
+LogIdentity Raft::lineage(base::LeaderEpoch marked) const {
+  LogIdentity own{
       .replica = options_.self, .founded = log_.committed().founded, .mark = log_.mark_of(marked)};
   if (const auto offset = log_.voters_offset(); offset && is_voter()) {
     own.voters_offset = std::max(*offset, base::Offset(0));
@@ -69,9 +69,9 @@ Lineage Raft::lineage(base::LeaderEpoch marked) const {
 // every message that can change whom its receiver follows.
 void Raft::sign_output() {
   if (out_.send.empty() && out_.answer.empty()) return;
-  const Lineage own = lineage(log_.last_epoch());
+  const LogIdentity own = lineage(log_.last_epoch());
   const auto with_history = [&] {
-    Lineage whole = own;
+    LogIdentity whole = own;
     whole.history = log_.history();
     return whole;
   };
@@ -91,7 +91,7 @@ void Raft::sign_output() {
   }
 }
 
-std::optional<std::string> Raft::why_foreign(const Lineage& peer) const {
+std::optional<std::string> Raft::why_foreign(const LogIdentity& peer) const {
   const Committed& committed = log_.committed();
   if (peer.founded && committed.founded) {
     if (peer.founded != committed.founded) return "its log has another first record";
@@ -119,7 +119,7 @@ std::optional<std::string> Raft::why_foreign(const Lineage& peer) const {
   return "epoch " + std::to_string(ours->epoch.value()) + " has other records there";
 }
 
-bool Raft::note_if_foreign(const Lineage& peer) {
+bool Raft::note_if_foreign(const LogIdentity& peer) {
   const auto why = why_foreign(peer);
   if (!why) {
     foreign_voters_.erase(peer.replica.id);
@@ -144,7 +144,7 @@ bool Raft::note_if_foreign(const Lineage& peer) {
 }
 
 bool Raft::reject_foreign(const input::PeerRequest& input) {
-  const Lineage* sender = sender_of(input.request);
+  const LogIdentity* sender = sender_of(input.request);
   if (sender == nullptr || !note_if_foreign(*sender)) return false;
   // An elected leader expects one of its voters here, so clients of its cluster come here too.
   const auto* begin = std::get_if<BeginQuorumEpochRequest>(&input.request);
@@ -163,7 +163,7 @@ bool Raft::reject_foreign(const input::PeerRequest& input) {
     fetch->view.leader = options_.self.id;
   }
   // With our history and our mark of the same epoch the sender comes to the same finding.
-  Lineage own = lineage(sender->mark.value_or(EpochMark{}).epoch);
+  LogIdentity own = lineage(sender->mark.value_or(EpochFingerprint{}).epoch);
   own.history = log_.history();
   sign(response, own);
   out_.answer.push_back({.id = input.id, .response = std::move(response), .attach = {}});
@@ -171,7 +171,7 @@ bool Raft::reject_foreign(const input::PeerRequest& input) {
 }
 
 bool Raft::reject_foreign(base::BrokerId from, const Response& response) {
-  const Lineage* sender = sender_of(response);
+  const LogIdentity* sender = sender_of(response);
   if (sender == nullptr) return false;
   const auto* fetch = std::get_if<FetchResponse>(&response);
   if (!note_if_foreign(*sender)) {

@@ -16,7 +16,7 @@ std::optional<HostPort> Raft::address_of_voter(const VoterNode& voter) const {
   return address_of(voter.endpoints, options_.default_listener);
 }
 
-void Raft::hear_address(const Lineage& peer) {
+void Raft::hear_address(const LogIdentity& peer) {
   if (!peer.address || peer.address->listener != options_.default_listener) return;
   const HostPort& address = peer.address->at;
   if (peer.replica.id == leader_id()) relocate_leader({{options_.default_listener, address}});

@@ -16,7 +16,7 @@ using internal::Leader;
 using internal::Prospective;
 using internal::Votes;
 
-void Raft::hear_testimony(const Lineage& peer) {
+void Raft::handle_progress_report(const LogIdentity& peer) {
   if (!peer.testimony) return;
   const bool from_voter = voters().is_voter(peer.replica);
   const bool from_leader = peer.replica.id == leader_id();

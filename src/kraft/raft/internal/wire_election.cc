@@ -39,7 +39,7 @@ Message epoch_response(const Response& response, const RpcOrigin& origin) {
   partition.leader_id = id_or_none(response.view.leader);
   partition.leader_epoch = response.view.epoch;
   set_partition(message, std::move(partition));
-  message.unknown_tags = lineage_tags(response.sender);
+  message.unknown_tags = log_identity_tags(response.sender);
   add_leader_endpoint(response.view, origin, 1, message.node_endpoints);
   return message;
 }
@@ -51,7 +51,7 @@ std::expected<Response, RpcFailure> taken(const Message& message, std::string_vi
   if (!is_metadata_log(message.topics)) return std::unexpected(RpcFailure::kRefused);
   const auto& partition = message.topics[0].partitions[0];
   Response response;
-  response.sender = lineage_in(message.unknown_tags);
+  response.sender = log_identity_in(message.unknown_tags);
   response.error = partition.error_code;
   response.view =
       view_of(partition.leader_id, partition.leader_epoch, message.node_endpoints, listener);
@@ -74,7 +74,7 @@ std::expected<VoteRequest, wire::VoteResponse> take_request(const wire::VoteRequ
       .epoch = partition.replica_epoch,
       .last = {.offset = partition.last_offset, .epoch = partition.last_offset_epoch},
       .pre_vote = partition.pre_vote,
-      .sender = lineage_in(request.unknown_tags)};
+      .sender = log_identity_in(request.unknown_tags)};
 }
 
 wire::VoteResponse give_response(const VoteResponse& response, const RpcOrigin& origin) {
@@ -86,7 +86,7 @@ wire::VoteResponse give_response(const VoteResponse& response, const RpcOrigin& 
 wire::VoteRequest give_request(const VoteRequest& request, std::string_view cluster_id) {
   wire::VoteRequest message;
   message.cluster_id = std::string(cluster_id);
-  message.unknown_tags = lineage_tags(request.sender);
+  message.unknown_tags = log_identity_tags(request.sender);
   wire::VoteRequest::PartitionData partition;
   partition.replica_epoch = request.epoch;
   partition.replica_id = request.candidate.id;
@@ -121,7 +121,7 @@ std::expected<BeginQuorumEpochRequest, wire::BeginQuorumEpochResponse> take_requ
                                  .epoch = partition.leader_epoch,
                                  .voter = voter_key(request.voter_id, partition.voter_directory_id),
                                  .leader_endpoints = endpoints_of(request.leader_endpoints),
-                                 .sender = lineage_in(request.unknown_tags)};
+                                 .sender = log_identity_in(request.unknown_tags)};
 }
 
 wire::BeginQuorumEpochResponse give_response(const BeginQuorumEpochResponse& response,
@@ -133,7 +133,7 @@ wire::BeginQuorumEpochRequest give_request(const BeginQuorumEpochRequest& reques
                                            std::string_view cluster_id) {
   wire::BeginQuorumEpochRequest message;
   message.cluster_id = std::string(cluster_id);
-  message.unknown_tags = lineage_tags(request.sender);
+  message.unknown_tags = log_identity_tags(request.sender);
   wire::BeginQuorumEpochRequest::PartitionData partition;
   partition.leader_id = request.leader;
   partition.leader_epoch = request.epoch;
@@ -164,7 +164,7 @@ std::expected<EndQuorumEpochRequest, wire::EndQuorumEpochResponse> take_request(
                                       .epoch = partition.leader_epoch,
                                       .preferred = {},
                                       .leader_endpoints = endpoints_of(request.leader_endpoints),
-                                      .sender = lineage_in(request.unknown_tags)};
+                                      .sender = log_identity_in(request.unknown_tags)};
   for (const auto& candidate : partition.preferred_candidates) {
     taken_request.preferred.push_back(
         {.id = candidate.candidate_id, .directory = candidate.candidate_directory_id});
@@ -186,7 +186,7 @@ wire::EndQuorumEpochRequest give_request(const EndQuorumEpochRequest& request,
                                          std::string_view cluster_id) {
   wire::EndQuorumEpochRequest message;
   message.cluster_id = std::string(cluster_id);
-  message.unknown_tags = lineage_tags(request.sender);
+  message.unknown_tags = log_identity_tags(request.sender);
   wire::EndQuorumEpochRequest::PartitionData partition;
   partition.leader_id = request.leader;
   partition.leader_epoch = request.epoch;

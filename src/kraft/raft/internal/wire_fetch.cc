@@ -49,7 +49,7 @@ std::expected<FetchRequest, wire::FetchResponse> take_request(const wire::FetchR
                       .high_watermark = partition.high_watermark,
                       .wait_max = request.max_wait_ms,
                       .bytes_max = bytes_max_of(request.max_bytes),
-                      .sender = lineage_in(request.unknown_tags)};
+                      .sender = log_identity_in(request.unknown_tags)};
 }
 
 wire::FetchResponse give_response(const FetchResponse& response, const RpcOrigin& origin) {
@@ -74,7 +74,7 @@ wire::FetchResponse give_response(const FetchResponse& response, const RpcOrigin
   topic.topic_id = base::kMetadataTopicId;
   topic.partitions.push_back(std::move(partition));
   message.responses.push_back(std::move(topic));
-  message.unknown_tags = lineage_tags(response.sender);
+  message.unknown_tags = log_identity_tags(response.sender);
   add_leader_endpoint(response.view, origin, 17, message.node_endpoints);
   return message;
 }
@@ -82,7 +82,7 @@ wire::FetchResponse give_response(const FetchResponse& response, const RpcOrigin
 wire::FetchRequest give_request(const FetchRequest& request, std::string_view cluster_id) {
   wire::FetchRequest message;
   message.cluster_id = std::string(cluster_id);
-  message.unknown_tags = lineage_tags(request.sender);
+  message.unknown_tags = log_identity_tags(request.sender);
   message.replica_state.replica_id = request.replica.id;
   message.max_wait_ms = std::chrono::duration_cast<base::Milliseconds32>(request.wait_max);
   message.max_bytes = static_cast<std::int32_t>(request.bytes_max);
@@ -118,7 +118,7 @@ std::expected<FetchResponse, RpcFailure> take_response(const wire::FetchResponse
       .diverging = std::nullopt,
       .snapshot = std::nullopt,
       .records = partition.records.value_or(base::ByteChain{}),
-      .sender = lineage_in(response.unknown_tags)};
+      .sender = log_identity_in(response.unknown_tags)};
   if (partition.high_watermark.value() >= 0) taken.high_watermark = partition.high_watermark;
   if (partition.diverging_epoch.epoch.value() >= 0) {
     taken.diverging = OffsetAndEpoch{.offset = partition.diverging_epoch.end_offset,
@@ -163,7 +163,7 @@ std::expected<FetchSnapshotRequest, wire::FetchSnapshotResponse> take_request(
       .id = {.offset = partition.snapshot_id.end_offset, .epoch = partition.snapshot_id.epoch},
       .position = partition.position,
       .bytes_max = bytes_max_of(request.max_bytes),
-      .sender = lineage_in(request.unknown_tags)};
+      .sender = log_identity_in(request.unknown_tags)};
 }
 
 wire::FetchSnapshotResponse give_response(const FetchSnapshotResponse& response,
@@ -182,7 +182,7 @@ wire::FetchSnapshotResponse give_response(const FetchSnapshotResponse& response,
   topic.name = base::TopicName(kMetadataTopicName);
   topic.partitions.push_back(std::move(partition));
   message.topics.push_back(std::move(topic));
-  message.unknown_tags = lineage_tags(response.sender);
+  message.unknown_tags = log_identity_tags(response.sender);
   add_leader_endpoint(response.view, origin, 1, message.node_endpoints);
   return message;
 }
@@ -191,7 +191,7 @@ wire::FetchSnapshotRequest give_request(const FetchSnapshotRequest& request,
                                         std::string_view cluster_id) {
   wire::FetchSnapshotRequest message;
   message.cluster_id = std::string(cluster_id);
-  message.unknown_tags = lineage_tags(request.sender);
+  message.unknown_tags = log_identity_tags(request.sender);
   message.replica_id = request.replica.id;
   message.max_bytes = static_cast<std::int32_t>(request.bytes_max);
   wire::FetchSnapshotRequestPartitionSnapshot partition;
@@ -224,7 +224,7 @@ std::expected<FetchSnapshotResponse, RpcFailure> take_response(
       .size = partition.size,
       .position = partition.position,
       .bytes = partition.unaligned_records.value_or(base::ByteChain{}),
-      .sender = lineage_in(response.unknown_tags)};
+      .sender = log_identity_in(response.unknown_tags)};
 }
 
 // ---- DescribeQuorum

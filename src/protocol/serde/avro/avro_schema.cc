@@ -6,7 +6,7 @@
 #include "serde/internal/reachable.h"
 #include "serde/internal/steps.h"
 #include "serde/resolving.h"
-#include "serde/time_doubts.h"
+#include "serde/time_warnings.h"
 
 namespace moldau::serde::avro {
 namespace {
@@ -109,13 +109,13 @@ bool resolves_in_java(const Schema& reader, const Schema& writer, Steps& left) {
 }
 
 Result<std::string> from_json(const Schema& schema, std::string_view json, std::string_view type,
-                              TimeDoubts& doubts) {
+                              TimeWarnings& warnings) {
   const avro::Type* root = avro::root_of(schema);
   if (root == nullptr) return schema.from_json(json, type);
   avro::Encoded encoded = TRY(avro::encode(*root, json));
-  for (Error& doubt : encoded.doubts) {
-    if (doubts.fields.size() < kDoubtedFieldsMax && doubts.fields.insert(doubt.path).second) {
-      doubts.fresh.push_back(std::move(doubt));
+  for (Error& warning : encoded.warnings) {
+    if (warnings.fields.size() < kWarnedFieldsMax && warnings.fields.insert(warning.path).second) {
+      warnings.fresh.push_back(std::move(warning));
     }
   }
   return std::move(encoded.payload);

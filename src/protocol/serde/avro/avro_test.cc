@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "serde/internal/checks_test.h"
-#include "serde/time_doubts.h"
+#include "serde/time_warnings.h"
 
 namespace moldau::serde::avro {
 namespace {
@@ -212,7 +212,7 @@ TEST(Avro, ReadsJsonExactlyOrRefusesIt) {
   }
 }
 
-TEST(Avro, DoubtsATimeInAnotherUnitOnce) {
+TEST(Avro, WarnsOfATimeInAnotherUnitOnce) {
   const std::string_view date = R"({"type":"int","logicalType":"date"})";
   const std::string_view millis = R"(["null",{"type":"long","logicalType":"timestamp-millis"}])";
   const std::string_view micros =
@@ -238,13 +238,13 @@ TEST(Avro, DoubtsATimeInAnotherUnitOnce) {
   for (const auto& [type, value, part] : cases) {
     const SchemaPtr parsed = schema(with_field(type));
     const std::string text = fmt::format(R"({{"a":{}}})", value);
-    TimeDoubts doubts;
+    TimeWarnings warnings;
     for (int round = 0; round < 2; ++round) {
-      EXPECT_EQ(from_json(*parsed, text, "", doubts).value_or("failed"),
+      EXPECT_EQ(from_json(*parsed, text, "", warnings).value_or("failed"),
                 parsed->from_json(text, "").value_or(""));
     }
-    EXPECT_EQ(doubts.fresh.size(), part.empty() ? 0U : 1U) << value;
-    EXPECT_TRUE(says(doubts.fresh.empty() ? "" : doubts.fresh[0].text(), part)) << value;
+    EXPECT_EQ(warnings.fresh.size(), part.empty() ? 0U : 1U) << value;
+    EXPECT_TRUE(says(warnings.fresh.empty() ? "" : warnings.fresh[0].text(), part)) << value;
   }
 }
 

@@ -38,7 +38,7 @@ class Encoder {
   explicit Encoder(std::int64_t& steps) : steps_(steps), chooser_(steps) {}
 
   std::string take() { return std::move(out_); }
-  std::vector<Error> take_doubts() { return std::move(doubts_); }
+  std::vector<Error> take_warnings() { return std::move(warnings_); }
 
   Result<void> put(const Type& type, const json::Value& value, Notation notation) {
     if (!spend(value)) return refuse("The unions and defaults take too many steps to resolve.");
@@ -123,12 +123,12 @@ class Encoder {
   }
 
   void check_unit(const Type& type, std::int64_t number) {
-    if (doubts_.size() == errors::kReportedMax) return;
-    auto doubt = type.connect_type.is_time()
-                     ? doubt_about_unit(logical_form_of(type.connect_type, type.kind), number)
-                     : doubt_about_unit(type, number);
-    if (!doubt || std::ranges::count(doubts_, field_, &Error::path) > 0) return;
-    doubts_.push_back({.path = std::string(field_), .message = std::move(*doubt)});
+    if (warnings_.size() == errors::kReportedMax) return;
+    auto warning = type.connect_type.is_time()
+                       ? warning_about_unit(logical_form_of(type.connect_type, type.kind), number)
+                       : warning_about_unit(type, number);
+    if (!warning || std::ranges::count(warnings_, field_, &Error::path) > 0) return;
+    warnings_.push_back({.path = std::string(field_), .message = std::move(*warning)});
   }
 
   template <class Real, class Bits>
@@ -191,12 +191,12 @@ class Encoder {
   Result<void> put_branch(const Type& type, std::size_t index, const json::Value& value,
                           Notation notation) {
     const std::size_t start = out_.size();
-    const std::size_t doubts = doubts_.size();
+    const std::size_t warnings = warnings_.size();
     put_count(index);
     Result<void> done = put(*type.inner[index], value, notation);
     if (done) return done;
     out_.resize(start);
-    doubts_.resize(doubts);
+    warnings_.resize(warnings);
     return done;
   }
 
@@ -260,7 +260,7 @@ class Encoder {
   std::size_t depth_ = 0;
   std::string out_;
   std::string_view field_;  // the nearest around the current value
-  std::vector<Error> doubts_;
+  std::vector<Error> warnings_;
 };
 
 }  // namespace
@@ -281,7 +281,7 @@ Result<Encoded> encode(const Type& type, std::string_view text) {
   // What the limits of a reader refuse is not written.
   Steps left = INT64_MAX;
   TRY(check(type, base::as_bytes(payload), left));
-  return Encoded{.payload = std::move(payload), .doubts = encoder.take_doubts()};
+  return Encoded{.payload = std::move(payload), .warnings = encoder.take_warnings()};
 }
 
 std::optional<std::string> encode_default(const Type& type, const json::Value& value,

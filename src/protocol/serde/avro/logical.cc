@@ -266,7 +266,7 @@ std::optional<std::int64_t> parse_integer(const Type& type, const json::Value& v
   return number;
 }
 
-std::optional<std::string> doubt_about_unit(const Type& type, std::int64_t number) {
+std::optional<std::string> warning_about_unit(const Type& type, std::int64_t number) {
   // A time of our days in a coarser unit, or its digits such as 20260131, is at least this number.
   // It then falls within so many seconds after 1970 began. In a finer unit it is beyond 9999.
   constexpr std::int64_t kTellTale = 10'000'000;

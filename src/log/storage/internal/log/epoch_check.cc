@@ -48,9 +48,9 @@ void report_damaged_epoch(LogState& log, const record::BatchHeader& header,
 
 }  // namespace
 
-std::vector<DoubtedBatch> find_doubted_epochs(const LogState& log,
+std::vector<SuspectBatch> find_suspect_epochs(const LogState& log,
                                               const base::SharedBytes& batches) {
-  std::vector<DoubtedBatch> doubted;
+  std::vector<SuspectBatch> doubted;
   if (log.is_metadata) return doubted;
   base::LeaderEpoch previous = base::kNoLeaderEpoch;
   std::size_t run = 0;  // batches in a row that contradict the cache, and whose epochs never fall
@@ -68,12 +68,12 @@ std::vector<DoubtedBatch> find_doubted_epochs(const LogState& log,
 }
 
 rt::Task<base::SharedBytes> correct_epochs(LogState* log, base::SharedBytes batches,
-                                           std::vector<DoubtedBatch> doubted) {
+                                           std::vector<SuspectBatch> doubted) {
   const std::uint64_t truncations = log->truncations;
   base::ByteBuffer copy(batches.size());
   const base::MutableBytes bytes = copy.extend(batches.size());
   std::ranges::copy(batches.span(), bytes.begin());
-  for (DoubtedBatch& batch : doubted) {
+  for (SuspectBatch& batch : doubted) {
     record::BatchHeader& header = batch.header;
     const bool first = batch.position == 0;
     const bool last = batch.position + header.size() == batches.size();

@@ -14,19 +14,19 @@
 
 namespace moldau::storage::internal {
 
-struct DoubtedBatch {
+struct SuspectBatch {
   std::size_t position = 0;  // the batch's position in the bytes that were read
   record::BatchHeader header;
 };
 
 // Returns the batches that contradict the cache, and that no neighbour within `batches` supports.
 // `batches` holds complete batches.
-[[nodiscard]] std::vector<DoubtedBatch> find_doubted_epochs(const LogState& log,
+[[nodiscard]] std::vector<SuspectBatch> find_suspect_epochs(const LogState& log,
                                                             const base::SharedBytes& batches);
 
 // Returns a copy of `batches` with the damaged epochs corrected. It reads the neighbours of the
 // first and the last batch. The result is meaningless if the log was truncated during the call.
 [[nodiscard]] rt::Task<base::SharedBytes> correct_epochs(LogState* log, base::SharedBytes batches,
-                                                         std::vector<DoubtedBatch> doubted);
+                                                         std::vector<SuspectBatch> doubted);
 
 }  // namespace moldau::storage::internal

@@ -411,7 +411,7 @@ rt::Task<> check_ahead(LogState* log, AheadPlan plan) {
     if (plan.truncations != log->truncations || plan.checked_as != segment->checked_as) break;
     const auto slice = SliceCut(*bytes, start, limit_of(*log, segment), piece, span_bytes).run();
     if (!slice || slice->has_empty || (slice->batches.empty() && piece.bytes_max > 0)) break;
-    if (!find_doubted_epochs(*log, slice->batches).empty()) break;
+    if (!find_suspect_epochs(*log, slice->batches).empty()) break;
     store.stats.bytes_checked += slice->batches.size();
     store.checked_spans.add(*segment, slice->spans, store.loop->now());
     store.checks_ahead.reach(*log, slice->next_offset);
@@ -672,7 +672,7 @@ rt::Task<Result<ReadResult>> read_from_disk(LogState& log, ReadRequest request) 
                          .passed = slice->passed,
                          .batch_bytes = slice->next_bytes});
     const base::SharedBytes batches = batches_to_send(*slice);
-    std::vector<DoubtedBatch> doubted = find_doubted_epochs(log, batches);
+    std::vector<SuspectBatch> doubted = find_suspect_epochs(log, batches);
     if (doubted.empty() && !slice->lost) co_return result_of(log, segment, *slice, request);
     // Never as a mapping or a checked span: those show the file as it is.
     base::SharedBytes corrected = co_await correct_epochs(&log, batches, std::move(doubted));

@@ -201,13 +201,13 @@ rt::Task<Result<Holes>> find_holes(LogState* log) {
     const std::vector<Hole> found = CO_TRY(co_await holes_of(log, segment));
     if (found.empty()) continue;
     holes.all.insert(holes.all.end(), found.begin(), found.end());
-    want_later(*log, found.front().from);
+    note_wanted_later(*log, found.front().from);
     // A follower notes only the first of several placeholders in a row.
     notes.insert(found.back().upto);
   }
   for (const base::Offset loss : losses) {
     const auto holds = [&](const Hole& hole) { return hole.from <= loss && loss < hole.upto; };
-    if (std::ranges::any_of(holes.all, holds)) want_later(*log, loss);
+    if (std::ranges::any_of(holes.all, holds)) note_wanted_later(*log, loss);
     // With the note it had a placeholder, which was filled.
     if (std::ranges::count(log->wanted_notes, loss) > 0) continue;
     auto& lowest = loss < log->log_start ? holes.missing_from : holes.unplaced;
@@ -231,7 +231,7 @@ rt::Task<Result<void>> fill_holes(LogState* log, const std::vector<Patch>* patch
   co_return filled;
 }
 
-void want_later(LogState& log, base::Offset offset) {
+void note_wanted_later(LogState& log, base::Offset offset) {
   if (std::ranges::count(log.wanted_notes, offset) > 0) return;
   log.wanted_notes.push_back(offset);
   log.wanted_unsaved.push_back(offset);

@@ -28,7 +28,7 @@ namespace moldau::storage::internal {
                                                 base::Offset compacted_upto);
 
 // Adds a .wanted note in memory only.
-void want_later(LogState& log, base::Offset offset);
+void note_wanted_later(LogState& log, base::Offset offset);
 // Creates the .wanted files for the notes that only memory has, durably.
 [[nodiscard]] rt::Task<Result<void>> save_wanted(LogState* log);
 [[nodiscard]] rt::Task<Result<void>> forget_wanted(LogState* log, std::vector<base::Offset> notes);

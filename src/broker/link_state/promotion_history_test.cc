@@ -1,4 +1,4 @@
-#include "link_state/lineage.h"
+#include "link_state/promotion_history.h"
 
 #include <algorithm>
 #include <array>
@@ -20,64 +20,67 @@ Term term_from(std::string id, std::int64_t began, const std::vector<std::int64_
   return term;
 }
 
-config::Values stored_lineage(const Lineage& lineage, const config::Values& settings, bool whole) {
+config::Values stored_lineage(const PromotionHistory& lineage, const config::Values& settings,
+                              bool whole) {
   TopicState state = read_state(settings);
   lineage.store(state, whole);
   return settings_of(state);
 }
 
-std::string boundary_between(const Lineage& own, const Lineage& other) {
+std::string boundary_between(const PromotionHistory& own, const PromotionHistory& other) {
   const Verdict verdict = verdict_on(own, other);
   EXPECT_EQ(verdict.action, Outcome::kFailBack);
   return verdict.boundary ? config::offsets_text(*verdict.boundary).value_or("") : "unknown";
 }
 
-const Lineage kFirst(Term{.id = "a"});
+const PromotionHistory kFirst(Term{.id = "a"});
 
 // Guards: one-writer
-TEST(Lineage, AWriterThatMissedTermsKeepsOnlyWhatAllOfThemKept) {
-  const Lineage third =
+TEST(PromotionHistory, AWriterThatMissedTermsKeepsOnlyWhatAllOfThemKept) {
+  const PromotionHistory third =
       kFirst.followed_by(term_from("b", 1, {10, 10})).followed_by(term_from("c", 2, {7, 30, 5}));
   EXPECT_EQ(boundary_between(kFirst, third), "7,10,0");
   EXPECT_EQ(verdict_on(third, kFirst).action, Outcome::kStandBy);
   EXPECT_EQ(verdict_on(third, third).action, Outcome::kCopy);
-  EXPECT_EQ(verdict_on(third, Lineage(Term{.id = "fork"})).action, Outcome::kRefuse);
+  EXPECT_EQ(verdict_on(third, PromotionHistory(Term{.id = "fork"})).action, Outcome::kRefuse);
 }
 
-TEST(Lineage, OfTwoFailoversTheLaterWinsAndWithoutTimesNeither) {
-  const Lineage early = kFirst.followed_by(term_from("z", 5, {10}));
-  const Lineage late = kFirst.followed_by(term_from("b", 6, {12}));
+TEST(PromotionHistory, OfTwoFailoversTheLaterWinsAndWithoutTimesNeither) {
+  const PromotionHistory early = kFirst.followed_by(term_from("z", 5, {10}));
+  const PromotionHistory late = kFirst.followed_by(term_from("b", 6, {12}));
   EXPECT_EQ(boundary_between(early, late), "10");
   EXPECT_EQ(verdict_on(late, early).action, Outcome::kStandBy);
-  const auto as_of_old = [](const Lineage& lineage) {
-    return Lineage::of({}, read_state(stored_lineage(lineage, {}, false)), "");
+  const auto as_of_old = [](const PromotionHistory& lineage) {
+    return PromotionHistory::of({}, read_state(stored_lineage(lineage, {}, false)), "");
   };
   const Verdict verdict = verdict_on(as_of_old(early), as_of_old(late));
   EXPECT_EQ(verdict.action, Outcome::kRefuse);
   EXPECT_TRUE(verdict.rivals);
 }
 
-TEST(Lineage, GoesOnFromWhatAnOlderReleaseHasStored) {
-  const Lineage second = kFirst.followed_by(term_from("b", 1, {10}));
-  const Lineage third = second.followed_by(term_from("c", 2, {20}));
+TEST(PromotionHistory, GoesOnFromWhatAnOlderReleaseHasStored) {
+  const PromotionHistory second = kFirst.followed_by(term_from("b", 1, {10}));
+  const PromotionHistory third = second.followed_by(term_from("c", 2, {20}));
   config::Values settings = stored_lineage(third, stored_lineage(second, {}, true), false);
-  EXPECT_EQ(boundary_between(kFirst, Lineage::of({}, read_state(settings), "")), "10");
+  EXPECT_EQ(boundary_between(kFirst, PromotionHistory::of({}, read_state(settings), "")), "10");
   settings.erase(std::string(config::kLineageTermsKey));
-  EXPECT_EQ(boundary_between(second, Lineage::of({}, read_state(settings), "")), "20");
-  EXPECT_EQ(verdict_on(kFirst, Lineage::of({}, read_state(settings), "")).action, Outcome::kRefuse);
+  EXPECT_EQ(boundary_between(second, PromotionHistory::of({}, read_state(settings), "")), "20");
+  EXPECT_EQ(verdict_on(kFirst, PromotionHistory::of({}, read_state(settings), "")).action,
+            Outcome::kRefuse);
   settings.emplace(config::kLinkStateKey, "closing");
-  EXPECT_EQ(boundary_between(second, Lineage::of({}, read_state(settings), "")), "unknown");
+  EXPECT_EQ(boundary_between(second, PromotionHistory::of({}, read_state(settings), "")),
+            "unknown");
 }
 
-TEST(Lineage, AtItsLimitsStillFindsEveryFormerWriterAndInventsNoBoundary) {
+TEST(PromotionHistory, AtItsLimitsStillFindsEveryFormerWriterAndInventsNoBoundary) {
   for (const std::size_t partitions : {1U, 2'000U}) {
-    std::vector<Lineage> history{kFirst};
+    std::vector<PromotionHistory> history{kFirst};
     for (std::int64_t i = 1; i < 120; ++i) {
       history.push_back(history.back().followed_by(
           term_from(std::to_string(i), 0, std::vector<std::int64_t>(partitions, 1000 + i))));
     }
-    const Lineage& newest = history.back();
-    EXPECT_EQ(Lineage::parse(newest.text()), newest);
+    const PromotionHistory& newest = history.back();
+    EXPECT_EQ(PromotionHistory::parse(newest.text()), newest);
     std::size_t known = 0;
     for (std::size_t i = 0; i + 1 < history.size(); ++i) {
       const std::string boundary = boundary_between(history[i], newest);
@@ -89,10 +92,10 @@ TEST(Lineage, AtItsLimitsStillFindsEveryFormerWriterAndInventsNoBoundary) {
   }
 }
 
-TEST(Lineage, TextsThatAreNotItsOwnAreNotRead) {
+TEST(PromotionHistory, TextsThatAreNotItsOwnAreNotRead) {
   for (const char* text : {"", "1", "2|a;;0;", "1|;;0;", "1|a;;-1;", "1|a;;0;x", "1|a;;0;1;2",
                            "1|a;;0;|a;;1;1", "1|a b;;0;", "1|a;;9223372036854775807;"}) {
-    EXPECT_FALSE(Lineage::parse(text).has_value()) << text;
+    EXPECT_FALSE(PromotionHistory::parse(text).has_value()) << text;
   }
 }
 
@@ -102,7 +105,9 @@ struct ModelTopic {
   bool writes = false;
   std::vector<int> log;
 
-  [[nodiscard]] Lineage lineage() const { return Lineage::of({}, read_state(settings), ""); }
+  [[nodiscard]] PromotionHistory lineage() const {
+    return PromotionHistory::of({}, read_state(settings), "");
+  }
   [[nodiscard]] std::size_t shared_with(const ModelTopic& other) const {
     return static_cast<std::size_t>(std::ranges::mismatch(log, other.log).in1 - log.begin());
   }
@@ -127,7 +132,7 @@ struct ModelTopic {
   }
 };
 
-TEST(Lineage, ThreeClustersEndWithOneWriterAndOneLogWhateverTheirHistory) {
+TEST(PromotionHistory, ThreeClustersEndWithOneWriterAndOneLogWhateverTheirHistory) {
   int rivalries = 0;
   for (std::uint64_t seed = 1; seed <= 400 && !HasFailure(); ++seed) {
     SCOPED_TRACE(testing::Message() << "seed=" << seed);
@@ -158,7 +163,7 @@ TEST(Lineage, ThreeClustersEndWithOneWriterAndOneLogWhateverTheirHistory) {
 }
 
 TEST(RestoredTerm, GivesWayToAnyPromotionAndTiesWithItsLike) {
-  const Lineage first(Term{.id = "first"});
+  const PromotionHistory first(Term{.id = "first"});
   const auto restored = [&](std::uint64_t number, bool takes_over) {
     return first.restored_as(
         {.id = base::Uuid{.msb = 7, .lsb = number}.to_string(), .starts = {base::Offset(5)}},
@@ -166,7 +171,7 @@ TEST(RestoredTerm, GivesWayToAnyPromotionAndTiesWithItsLike) {
   };
   // Below moldau.version 3 a promotion has no time.
   for (const char* text : {"1|first;;0;|standby/2;;0;8", "1|first;;0;|standby/2;;99;8"}) {
-    const Lineage promoted = Lineage::parse(text).value_or(first);
+    const PromotionHistory promoted = PromotionHistory::parse(text).value_or(first);
     EXPECT_EQ(verdict_on(restored(1, true), promoted).boundary, Offsets{base::Offset(5)});
     EXPECT_EQ(verdict_on(promoted, restored(1, true)).action, Verdict::Action::kStandBy);
   }

@@ -1,4 +1,4 @@
-#include "raft/lineage.h"
+#include "raft/log_identity.h"
 
 #include <cstddef>
 #include <string_view>
@@ -13,7 +13,7 @@ namespace {
 constexpr std::string_view kUsualListener = "CONTROLLER";
 
 // The listener's name and a slash precede the host, unless the name is the usual one.
-wire::UnknownTag voter_address_tag(const ToldAddress& address) {
+wire::UnknownTag voter_address_tag(const AnnouncedAddress& address) {
   const std::string text = address.listener == kUsualListener
                                ? address.at.host
                                : address.listener + "/" + address.at.host;
@@ -21,7 +21,7 @@ wire::UnknownTag voter_address_tag(const ToldAddress& address) {
       {.port = address.at.port, .host = base::SharedBytes::copy_of(text)});
 }
 
-std::optional<ToldAddress> voter_address_in(const wire::UnknownTags& tags) {
+std::optional<AnnouncedAddress> voter_address_in(const wire::UnknownTags& tags) {
   const auto body = wire::voter_address_body_in(tags);
   if (!body || body->host.size() > kEndpointTextMax) return std::nullopt;
   std::string_view host = body->host.text();
@@ -31,8 +31,8 @@ std::optional<ToldAddress> voter_address_in(const wire::UnknownTags& tags) {
     host.remove_prefix(slash + 1);
   }
   if (host.empty()) return std::nullopt;
-  return ToldAddress{.listener = std::string(listener),
-                     .at = {.host = std::string(host), .port = body->port}};
+  return AnnouncedAddress{.listener = std::string(listener),
+                          .at = {.host = std::string(host), .port = body->port}};
 }
 
 void add_history_tag(wire::UnknownTags& tags, std::uint32_t tag, const EpochHistory& history) {
@@ -44,9 +44,9 @@ void add_history_tag(wire::UnknownTags& tags, std::uint32_t tag, const EpochHist
 
 }  // namespace
 
-wire::UnknownTags lineage_tags(const std::optional<Lineage>& lineage) {
+wire::UnknownTags log_identity_tags(const std::optional<LogIdentity>& lineage) {
   if (!lineage) return {};
-  const EpochMark mark = lineage->mark.value_or(EpochMark{});
+  const EpochFingerprint mark = lineage->mark.value_or(EpochFingerprint{});
   wire::UnknownTags tags;
   tags.push_back(
       wire::lineage_body_tag({.node = lineage->replica.id,
@@ -57,7 +57,7 @@ wire::UnknownTags lineage_tags(const std::optional<Lineage>& lineage) {
                               .began = mark.began}));
   add_history_tag(tags, wire::kEpochHistoryTag, lineage->history);
   if (lineage->testimony) {
-    const std::vector<std::byte> told = encode_testimony(*lineage->testimony);
+    const std::vector<std::byte> told = encode_progress_report(*lineage->testimony);
     tags.push_back(
         {.tag = wire::kTestimonyTag, .bytes = base::SharedBytes::copy_of(base::Bytes(told))});
   }
@@ -66,10 +66,10 @@ wire::UnknownTags lineage_tags(const std::optional<Lineage>& lineage) {
   return tags;
 }
 
-std::optional<Lineage> lineage_in(const wire::UnknownTags& tags) {
+std::optional<LogIdentity> log_identity_in(const wire::UnknownTags& tags) {
   const auto body = wire::lineage_body_in(tags);
   if (!body) return std::nullopt;
-  Lineage lineage;
+  LogIdentity lineage;
   lineage.replica.id = body->node;
   lineage.replica.directory = body->directory;
   if (body->founded.value() >= 0) lineage.founded = body->founded;
@@ -78,7 +78,7 @@ std::optional<Lineage> lineage_in(const wire::UnknownTags& tags) {
   const base::SharedBytes spans = wire::tag_content(tags, wire::kEpochHistoryTag);
   lineage.history = decode_history(spans.span());
   const base::SharedBytes told = wire::tag_content(tags, wire::kTestimonyTag);
-  lineage.testimony = decode_testimony(told.span());
+  lineage.testimony = decode_progress_report(told.span());
   lineage.address = voter_address_in(tags);
   const base::SharedBytes uncommitted = wire::tag_content(tags, wire::kUncommittedEpochsTag);
   lineage.uncommitted = decode_history(uncommitted.span());

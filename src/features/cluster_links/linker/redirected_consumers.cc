@@ -1,4 +1,4 @@
-#include "linker/turned_consumers.h"
+#include "linker/redirected_consumers.h"
 
 #include <algorithm>
 #include <chrono>
@@ -79,12 +79,12 @@ bool waits_for_copy(broker::ReplicaManager& replicas, broker::Partition& partiti
 
 }  // namespace
 
-bool TurnedConsumers::copies_log(std::string_view client_id) const {
+bool RedirectedConsumers::copies_log(std::string_view client_id) const {
   return config::LinkCaller::of(client_id) ||
          (client_id.starts_with("broker-") && client_id.ends_with("-linker"));
 }
 
-std::expected<std::optional<base::Offset>, wire::ErrorCode> TurnedConsumers::end_of_epoch(
+std::expected<std::optional<base::Offset>, wire::ErrorCode> RedirectedConsumers::end_of_epoch(
     broker::Partition& partition, base::LeaderEpoch requested) {
   const broker::ImagePtr image = replicas_->image();
   const config::Values& settings = link_settings_of(*image, partition);
@@ -116,8 +116,8 @@ std::expected<std::optional<base::Offset>, wire::ErrorCode> TurnedConsumers::end
   return std::nullopt;
 }
 
-bool TurnedConsumers::decides(const broker::Partition& partition,
-                              const replica::FetchPosition& position) const {
+bool RedirectedConsumers::decides(const broker::Partition& partition,
+                                  const replica::FetchPosition& position) const {
   const replica::Replica* core = partition.replica();
   const bool plain = core != nullptr && position.fetch_offset <= core->log_end() &&
                      (position.last_fetched_epoch == base::kNoLeaderEpoch ||
@@ -125,8 +125,8 @@ bool TurnedConsumers::decides(const broker::Partition& partition,
   return !plain && shared_state_of(link_settings_of(*replicas_->image(), partition)).has_value();
 }
 
-rt::Task<broker::ReadOutcome> TurnedConsumers::read(broker::Partition* partition,
-                                                    broker::ReadTerms* terms) {
+rt::Task<broker::ReadOutcome> RedirectedConsumers::read(broker::Partition* partition,
+                                                        broker::ReadTerms* terms) {
   using enum wire::ErrorCode;
   const broker::Partition::Use use(*partition);
   replica::FetchPosition& position = terms->position;

@@ -1,5 +1,5 @@
 // Quorums in which a node comes back with another disk.
-#include "raft/lineage.h"
+#include "raft/log_identity.h"
 
 #include "raft/internal/test_quorum.h"
 #include "wire/quorum_tags.h"
@@ -68,10 +68,10 @@ class DiskSwap : public testing::TestQuorum {
 };
 
 // Guards: standalone-voter, lost-quorum
-TEST(Lineage, SurvivesItsTag) {
-  Lineage lineage{.replica = {.id = base::BrokerId(7),
-                              .directory = base::DirectoryId(base::Uuid{.msb = 1, .lsb = 2})}};
-  EXPECT_EQ(lineage_in(lineage_tags(lineage)), lineage);
+TEST(LogIdentity, SurvivesItsTag) {
+  LogIdentity lineage{.replica = {.id = base::BrokerId(7),
+                                  .directory = base::DirectoryId(base::Uuid{.msb = 1, .lsb = 2})}};
+  EXPECT_EQ(log_identity_in(log_identity_tags(lineage)), lineage);
   lineage.founded = base::Timestamp(3);
   lineage.voters_offset = base::Offset(0);
   lineage.mark = {.epoch = base::LeaderEpoch(5), .began = base::Timestamp(6)};
@@ -83,26 +83,26 @@ TEST(Lineage, SurvivesItsTag) {
   lineage.testimony->witnessed.raise(base::BrokerId(2), {base::Offset(8), base::LeaderEpoch(3)});
   lineage.address = {.listener = "QUORUM", .at = {.host = "node7", .port = 9093}};
   lineage.uncommitted = lineage.history;
-  auto tags = lineage_tags(lineage);
-  EXPECT_EQ(lineage_in(tags), lineage);
+  auto tags = log_identity_tags(lineage);
+  EXPECT_EQ(log_identity_in(tags), lineage);
   tags.front().bytes = tags.front().bytes.slice(1);
-  EXPECT_EQ(lineage_in(tags), std::nullopt);
+  EXPECT_EQ(log_identity_in(tags), std::nullopt);
 }
 
-TEST(Lineage, NamesOnlyAnUnusualListenerOnTheWire) {
+TEST(LogIdentity, NamesOnlyAnUnusualListenerOnTheWire) {
   for (const auto& [listener, bytes] :
        {std::pair("CONTROLLER", "ABhost"), std::pair("TLS", "ABTLS/host")}) {
-    const Lineage lineage{
-        .address = ToldAddress{.listener = listener, .at = {.host = "host", .port = 0x4142}}};
-    const wire::UnknownTags tags = lineage_tags(lineage);
+    const LogIdentity lineage{
+        .address = AnnouncedAddress{.listener = listener, .at = {.host = "host", .port = 0x4142}}};
+    const wire::UnknownTags tags = log_identity_tags(lineage);
     const base::SharedBytes content = wire::tag_content(tags, wire::kVoterAddressTag);
     EXPECT_EQ(content.text(), bytes);
-    EXPECT_EQ(lineage_in(tags), lineage);
+    EXPECT_EQ(log_identity_in(tags), lineage);
   }
 }
 
 // With one epoch, the impostor's log has the epoch and the offsets of the real one.
-TEST(Lineage, TheMajorityGoesOnBesideANodeThatWasFormattedAgain) {
+TEST(LogIdentity, TheMajorityGoesOnBesideANodeThatWasFormattedAgain) {
   for (std::uint64_t seed = 1; seed <= 16; ++seed) {
     SCOPED_TRACE(seed);
     DiskSwap quorum(seed);
@@ -115,7 +115,7 @@ TEST(Lineage, TheMajorityGoesOnBesideANodeThatWasFormattedAgain) {
   }
 }
 
-TEST(Lineage, AnObserverThatMissedAReplacementFollowsTheNewDisk) {
+TEST(LogIdentity, AnObserverThatMissedAReplacementFollowsTheNewDisk) {
   using enum VoterChangeRequest::Kind;
   for (std::uint64_t seed = 1; seed <= 4; ++seed) {
     DiskSwap quorum(seed);
@@ -139,7 +139,7 @@ TEST(Lineage, AnObserverThatMissedAReplacementFollowsTheNewDisk) {
   }
 }
 
-TEST(Lineage, CanBeDemandedOfANewVoter) {
+TEST(LogIdentity, CanBeDemandedOfANewVoter) {
   for (const bool sends : {false, true}) {
     DiskSwap quorum(1, kKRaftVersion1, sends);
     const int leader = quorum.leader().value_or(1);
@@ -149,7 +149,7 @@ TEST(Lineage, CanBeDemandedOfANewVoter) {
   }
 }
 
-TEST(Lineage, ReplicasEndWhenAnEmptiedMajorityHasBegunAgain) {
+TEST(LogIdentity, ReplicasEndWhenAnEmptiedMajorityHasBegunAgain) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed) {
     DiskSwap quorum(seed, kKRaftVersion0);
     quorum.crash_all();
@@ -199,15 +199,15 @@ void restore_a_majority(std::uint64_t seed, bool epoch_again, bool trims = false
   for (const int id : {3, 4}) quorum.expect_to_end_unchanged(id);
 }
 
-TEST(Lineage, ARestartedReplicaTruncatesNothingForALeaderThatSendsNone) {
+TEST(LogIdentity, ARestartedReplicaTruncatesNothingForALeaderThatSendsNone) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed) restore_a_majority(seed, false);
 }
 
-TEST(Lineage, ASnapshotOfARestoredQuorumReplacesNoNewerMetadata) {
+TEST(LogIdentity, ASnapshotOfARestoredQuorumReplacesNoNewerMetadata) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed) restore_a_majority(seed, seed > 2, true);
 }
 
-TEST(Lineage, AReplicaTakesTheHistoryWithTheSnapshot) {
+TEST(LogIdentity, AReplicaTakesTheHistoryWithTheSnapshot) {
   DiskSwap quorum(1);
   quorum.crash_all();
   for (const int id : {1, 2, 3}) quorum.start(id);
@@ -219,7 +219,7 @@ TEST(Lineage, AReplicaTakesTheHistoryWithTheSnapshot) {
   EXPECT_EQ(quorum.at(4).disk.committed.trimmed, quorum.at(1).disk.committed.trimmed);
 }
 
-TEST(Lineage, ASnapshotReplacesOnlyALogThatItsHistoryReaches) {
+TEST(LogIdentity, ASnapshotReplacesOnlyALogThatItsHistoryReaches) {
   for (const std::size_t missed : {kEpochSpansMax - 1, kEpochSpansMax}) {
     DiskSwap quorum(1);
     for (std::size_t epoch = 0; epoch < missed; ++epoch) {
@@ -238,7 +238,7 @@ TEST(Lineage, ASnapshotReplacesOnlyALogThatItsHistoryReaches) {
   }
 }
 
-TEST(Lineage, AnEpochThatWasLedTwiceIsNoticed) {
+TEST(LogIdentity, AnEpochThatWasLedTwiceIsNoticed) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed) restore_a_majority(seed, true);
 }
 

@@ -1,4 +1,4 @@
-#include "backup/shelf.h"
+#include "backup/backup_folder.h"
 
 #include <algorithm>
 #include <chrono>
@@ -45,22 +45,22 @@ std::string folder_name(std::string_view folder) {
   return std::string(folder.substr(folder.rfind('/') + 1));
 }
 
-Shelf::Shelf(rt::Loop& loop, objects::Store& store, std::string_view cluster_id,
-             objects::Limit limit)
+BackupFolder::BackupFolder(rt::Loop& loop, objects::Store& store, std::string_view cluster_id,
+                           objects::Limit limit)
     : loop_(&loop),
       store_(&store),
       prefix_(tier::cluster_prefix(cluster_id) + "backups/"),
       limit_(limit) {}
 
-std::string Shelf::keys_of(std::int32_t life) const {
+std::string BackupFolder::keys_of(std::int32_t life) const {
   return fmt::format("{}{:04}-", prefix_, life);
 }
 
-std::string Shelf::key_of(std::int32_t life, std::int64_t number) const {
+std::string BackupFolder::key_of(std::int32_t life, std::int64_t number) const {
   return fmt::format("{}{:012}", keys_of(life), number);
 }
 
-rt::Task<Outcome<void>> Shelf::list() {
+rt::Task<Outcome<void>> BackupFolder::list() {
   const objects::Page page =
       CO_TRY(outcome_of(co_await tiering::list_all(store_, prefix_, true, limit_)));
   lives_.clear();
@@ -81,7 +81,8 @@ rt::Task<Outcome<void>> Shelf::list() {
   co_return Outcome<void>();
 }
 
-rt::Task<Outcome<Shelf::Read>> Shelf::read(std::string key, base::SharedBytes object) {
+rt::Task<Outcome<BackupFolder::Read>> BackupFolder::read(std::string key,
+                                                         base::SharedBytes object) {
   if (stands_for_large_backup(object)) {
     const auto large = large_backup_in(object);
     if (!large) co_return Read(std::unexpect, large.error());
@@ -103,7 +104,7 @@ rt::Task<Outcome<Shelf::Read>> Shelf::read(std::string key, base::SharedBytes ob
                                   [object] { return from_object<wire::TierBackup>(object); });
 }
 
-rt::Task<Outcome<NewestBackup>> Shelf::newest(std::int32_t life) {
+rt::Task<Outcome<NewestBackup>> BackupFolder::newest(std::int32_t life) {
   NewestBackup found{.life = life};
   for (const std::int64_t number : lives_.at(life) | std::views::reverse) {
     const std::string key = key_of(life, number);
@@ -120,7 +121,7 @@ rt::Task<Outcome<NewestBackup>> Shelf::newest(std::int32_t life) {
   co_return found;
 }
 
-rt::Task<objects::Result<void>> Shelf::write(std::string key, base::SharedBytes bytes) {
+rt::Task<objects::Result<void>> BackupFolder::write(std::string key, base::SharedBytes bytes) {
   if (bytes.size() <= objects::kWholeBytesMax) {
     CO_TRY(co_await store_->put_if(key, std::move(bytes), std::nullopt, limit_));
     co_return objects::Result<void>();
@@ -137,7 +138,7 @@ rt::Task<objects::Result<void>> Shelf::write(std::string key, base::SharedBytes 
 }
 
 // What stays is removed with the next backup.
-rt::Task<> Shelf::remove_oldest(std::int32_t life, std::size_t spared) {
+rt::Task<> BackupFolder::remove_oldest(std::int32_t life, std::size_t spared) {
   std::vector<std::int64_t>& numbers = lives_.at(life);
   while (numbers.size() > spared + kBackupsKept &&
          co_await store_->remove(key_of(life, numbers[spared]), limit_)) {
@@ -151,7 +152,8 @@ rt::Task<> Shelf::remove_oldest(std::int32_t life, std::size_t spared) {
   }
 }
 
-rt::Task<Outcome<bool>> Shelf::append(std::int32_t life, wire::TierBackup backup, bool held) {
+rt::Task<Outcome<bool>> BackupFolder::append(std::int32_t life, wire::TierBackup backup,
+                                             bool held) {
   auto bytes = co_await rt::run_work(*loop_, [backup = std::move(backup)]() mutable {
     return readable_object(std::move(backup));
   });

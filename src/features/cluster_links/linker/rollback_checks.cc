@@ -1,4 +1,4 @@
-#include "linker/past_teller.h"
+#include "linker/rollback_checks.h"
 
 #include <algorithm>
 #include <utility>
@@ -41,10 +41,10 @@ wire::VisitSourceResponse judge_pasts(broker::BrokerServices& broker,
 
 }  // namespace
 
-rt::Task<wire::VisitSourceResponse> tell_pasts(broker::BrokerServices* broker,
-                                               broker::RequestContext context,
-                                               wire::VisitSourceRequest request) {
-  if (request.pasts.size() > kPastsInVisitMax) co_return wire::VisitSourceResponse();
+rt::Task<wire::VisitSourceResponse> serve_rollback_checks(broker::BrokerServices* broker,
+                                                          broker::RequestContext context,
+                                                          wire::VisitSourceRequest request) {
+  if (request.pasts.size() > kRollbackChecksMax) co_return wire::VisitSourceResponse();
   wire::VisitSourceResponse response = judge_pasts(*broker, context, request, false);
   const bool may_lag = std::ranges::any_of(response.pasts, [](const auto& told) {
     return told.leader_epoch != base::kNoLeaderEpoch &&

@@ -1,7 +1,7 @@
-// Lineage says which metadata log a replica has. Raft compares logs by epoch and offset, which is
-// sound only while no voter forgets anything. A node that was formatted again, or a quorum that was
-// restored from a backup, uses the same numbers for other records. So each request and response
-// carries its sender's lineage, in a tagged field that Apache Kafka neither sends nor reads.
+// LogIdentity says which metadata log a replica has. Raft compares logs by epoch and offset, which
+// is sound only while no voter forgets anything. A node that was formatted again, or a quorum that
+// was restored from a backup, uses the same numbers for other records. So each request and response
+// carries its sender's log identity, in a tagged field that Apache Kafka neither sends nor reads.
 // The times in it serve as names and are only compared for equality. Value types; any loop.
 #pragma once
 
@@ -18,31 +18,31 @@
 namespace moldau::raft {
 
 // An epoch, and the timestamp of its first batch.
-struct EpochMark {
+struct EpochFingerprint {
   base::LeaderEpoch epoch{0};
   base::Timestamp began{-1};
-  friend bool operator==(const EpochMark&, const EpochMark&) = default;
+  friend bool operator==(const EpochFingerprint&, const EpochFingerprint&) = default;
 };
 
 // While the voters change their listeners a peer may use another one, with another security
 // protocol, and must not dial this address.
-struct ToldAddress {
+struct AnnouncedAddress {
   std::string listener;  // the sender's first controller listener
   HostPort at;
-  friend bool operator==(const ToldAddress&, const ToldAddress&) = default;
+  friend bool operator==(const AnnouncedAddress&, const AnnouncedAddress&) = default;
 };
 
-struct Lineage {
+struct LogIdentity {
   ReplicaKey replica;
   std::optional<base::Timestamp> founded;  // see Committed
   // Where the sender's log has the voters, if the sender is one of them.
   std::optional<base::Offset> voters_offset;
-  std::optional<EpochMark> mark;
+  std::optional<EpochFingerprint> mark;
   EpochHistory history;      // of what is committed; left out of the fetches of a working quorum
   EpochHistory uncommitted;  // the rest of the log; only in a vote request
-  std::optional<Testimony> testimony;  // releases up to 0.6.2 send none
-  std::optional<ToldAddress> address;  // where a voter of a dynamic quorum listens now
-  friend bool operator==(const Lineage&, const Lineage&) = default;
+  std::optional<ProgressReport> testimony;  // releases up to 0.6.2 send none
+  std::optional<AnnouncedAddress> address;  // where a voter of a dynamic quorum listens now
+  friend bool operator==(const LogIdentity&, const LogIdentity&) = default;
 };
 
 // What a replica knows to be committed. Unlike the high watermark, it outlives a restart.
@@ -52,11 +52,11 @@ struct Committed {
   // leader. It stays unknown if every replica deleted that batch without noting it.
   std::optional<base::Timestamp> founded;
   EpochHistory trimmed;  // of the offsets below the start of the log
-  Witnessed witnessed;
+  VoterProgress witnessed;
   friend bool operator==(const Committed&, const Committed&) = default;
 };
 
-[[nodiscard]] wire::UnknownTags lineage_tags(const std::optional<Lineage>& lineage);
-[[nodiscard]] std::optional<Lineage> lineage_in(const wire::UnknownTags& tags);
+[[nodiscard]] wire::UnknownTags log_identity_tags(const std::optional<LogIdentity>& lineage);
+[[nodiscard]] std::optional<LogIdentity> log_identity_in(const wire::UnknownTags& tags);
 
 }  // namespace moldau::raft

@@ -11,7 +11,7 @@
 
 namespace moldau::broker {
 
-class TierHome {
+class BrokerLocation {
  public:
   // Says how the broker's location differs from the file: kNewDisk if the file is missing or
   // unreadable, kOtherFiles for another identity of the directory, kOtherPlace for another path or
@@ -19,7 +19,7 @@ class TierHome {
   // Neither may stop the backup, so only both together (kCopiedToOtherPlace) prove a copy.
   enum class Move : std::uint8_t { kNone, kNewDisk, kOtherFiles, kOtherPlace, kCopiedToOtherPlace };
 
-  explicit TierHome(BrokerServices& broker) : broker_(&broker) {}
+  explicit BrokerLocation(BrokerServices& broker) : broker_(&broker) {}
 
   // Reads the file and compares it with the present location. Call it once, when the broker is
   // registered.

@@ -1,5 +1,5 @@
 // Asks the brokers of the own cluster for their reports, and its controller for changes.
-#include "linker/home.h"
+#include "linker/local_cluster.h"
 
 #include <chrono>
 #include <utility>
@@ -17,15 +17,15 @@ constexpr base::Duration kStorePause = std::chrono::milliseconds(50);
 
 }  // namespace
 
-Home::Home(broker::BrokerServices& broker, LinkNode& node)
+LocalCluster::LocalCluster(broker::BrokerServices& broker, LinkNode& node)
     : broker_(&broker), node_(&node), own_(broker.shard(0).replicas()) {}
 
-bool Home::is_compacted(const links::LocalTopic& topic) const {
+bool LocalCluster::is_compacted(const links::LocalTopic& topic) const {
   return broker_->publisher().topic_config(topic.topic())->cleanup_compact;
 }
 
-links::Situation Home::situation(const metadata::Image& image,
-                                 const links::Reports& reports) const {
+links::Situation LocalCluster::situation(const metadata::Image& image,
+                                         const links::Reports& reports) const {
   return {
       .image = &image,
       .reports = &reports,
@@ -34,24 +34,24 @@ links::Situation Home::situation(const metadata::Image& image,
       .cluster_id = broker_->cluster_id()};
 }
 
-config::LinkCaller Home::caller(const links::LinkSpec& link) const {
+config::LinkCaller LocalCluster::caller(const links::LinkSpec& link) const {
   return {.link = link.name, .region = links::declared_region(link, *broker_->image())};
 }
 
-rt::Task<std::expected<client::ClusterOptions, std::string>> Home::options_for(
+rt::Task<std::expected<client::ClusterOptions, std::string>> LocalCluster::options_for(
     links::LinkSpec link) {
   co_return co_await source_options(&loop(), &broker_->config(), link, caller(link));
 }
 
-rt::Task<wire::ReportLinksResponse> Home::report_of(base::BrokerId id,
-                                                    wire::ReportLinksRequest request) {
+rt::Task<wire::ReportLinksResponse> LocalCluster::report_of(base::BrokerId id,
+                                                            wire::ReportLinksRequest request) {
   if (id == broker_->node_id()) co_return co_await node_->report(std::move(request));
   auto response = co_await broker_->shard(0).replicas().brokers().call<wire::ReportLinksResponse>(
       id, std::move(request));
   co_return std::move(response).value_or(wire::ReportLinksResponse());
 }
 
-rt::Task<links::Reports> Home::gather(wire::ReportLinksRequest request) {
+rt::Task<links::Reports> LocalCluster::gather(wire::ReportLinksRequest request) {
   const broker::ImagePtr image = broker_->image();
   rt::CallAll<wire::ReportLinksResponse> calls(loop());
   for (const auto& [id, registration] : image->brokers()) {
@@ -62,7 +62,8 @@ rt::Task<links::Reports> Home::gather(wire::ReportLinksRequest request) {
   co_return reports;
 }
 
-rt::Task<std::vector<Home::Result>> Home::store(std::vector<links::Change> changes) {
+rt::Task<std::vector<LocalCluster::Result>> LocalCluster::store(
+    std::vector<links::Change> changes) {
   if (changes.empty()) co_return std::vector<Result>();
   wire::ChangeLinksRequest request;
   request.changes = std::move(changes);
@@ -87,7 +88,7 @@ rt::Task<std::vector<Home::Result>> Home::store(std::vector<links::Change> chang
   }
 }
 
-bool may_pass(const Home::Result& result) {
+bool is_transient(const LocalCluster::Result& result) {
   return result.error_code == wire::ErrorCode::kInvalidUpdateVersion ||
          result.error_code == wire::ErrorCode::kNotController ||
          result.error_code == wire::ErrorCode::kRequestTimedOut;

@@ -9,9 +9,9 @@
 
 namespace moldau::linker {
 
-class TurnedConsumers final : public broker::ReadPolicy {
+class RedirectedConsumers final : public broker::ReadPolicy {
  public:
-  explicit TurnedConsumers(broker::ReplicaManager& replicas) : replicas_(&replicas) {}
+  explicit RedirectedConsumers(broker::ReplicaManager& replicas) : replicas_(&replicas) {}
 
   [[nodiscard]] bool copies_log(std::string_view client_id) const override;
   std::expected<std::optional<base::Offset>, wire::ErrorCode> end_of_epoch(

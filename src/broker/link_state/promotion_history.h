@@ -64,18 +64,18 @@ enum class Succession : std::uint8_t {
 };
 
 // The terms of one topic: which clusters have written it, in which order, and from which offsets.
-class Lineage {
+class PromotionHistory {
  public:
-  explicit Lineage(Term first) : terms_{std::move(first)} {}
+  explicit PromotionHistory(Term first) : terms_{std::move(first)} {}
 
   // Builds the history of the topic `id` in the cluster `cluster_id` from the topic's state. If the
   // full history is not stored, or a node of release 0.3.0 has not kept it up to date, the last two
   // terms come from the older settings.
-  [[nodiscard]] static Lineage of(const base::TopicId& id, const TopicState& state,
-                                  std::string_view cluster_id);
+  [[nodiscard]] static PromotionHistory of(const base::TopicId& id, const TopicState& state,
+                                           std::string_view cluster_id);
   // Parses the result of text(). Returns std::nullopt if the text is malformed, exceeds the limits
   // above, or repeats a term.
-  [[nodiscard]] static std::optional<Lineage> parse(std::string_view text);
+  [[nodiscard]] static std::optional<PromotionHistory> parse(std::string_view text);
   // Reports whether the text has the right syntax. That can be so although parse() rejects it,
   // because it is too long or a restored topic has repeated a term.
   [[nodiscard]] static bool is_well_formed(std::string_view text);
@@ -96,30 +96,30 @@ class Lineage {
   // Reports whether the last term is a restore that did not take over from the previous writer.
   [[nodiscard]] bool ends_as_copy() const;
 
-  [[nodiscard]] Lineage followed_by(Term next) const;
-  [[nodiscard]] Lineage restored_as(Term next, bool takes_over) const;
+  [[nodiscard]] PromotionHistory followed_by(Term next) const;
+  [[nodiscard]] PromotionHistory restored_as(Term next, bool takes_over) const;
   // Returns this history with the earlier terms, writers, times and offsets that it lacks filled in
   // from `known`.
-  [[nodiscard]] Lineage completed_by(const Lineage& known) const;
+  [[nodiscard]] PromotionHistory completed_by(const PromotionHistory& known) const;
   // Returns the short form that a link sends to its source in a VisitSource request: the terms from
   // first_replaced() on, without offsets.
-  [[nodiscard]] Lineage as_claim() const;
+  [[nodiscard]] PromotionHistory as_claim() const;
 
   // Writes the last two terms into `state`, in the fields that every release reads. If `whole` is
   // true, it also writes the full history.
   void store(TopicState& state, bool whole) const;
 
-  friend bool operator==(const Lineage&, const Lineage&) = default;
+  friend bool operator==(const PromotionHistory&, const PromotionHistory&) = default;
 
  private:
-  Lineage() = default;
+  PromotionHistory() = default;
   void fit_limits();
 
   std::vector<Term> terms_;
 };
 
 // Reports whether the cluster's moldau.version is high enough to store full promotion histories.
-[[nodiscard]] bool keeps_lineages(const metadata::Image& image);
+[[nodiscard]] bool stores_promotion_history(const metadata::Image& image);
 
 // The result of comparing the local topic's promotion history with that of another cluster's topic.
 struct Verdict {
@@ -149,6 +149,6 @@ struct Verdict {
 
 // Compares two promotion histories. Swapping the arguments swaps kStandBy and kFailBack, so two
 // clusters reach the same decision without coordinating.
-[[nodiscard]] Verdict verdict_on(const Lineage& own, const Lineage& other);
+[[nodiscard]] Verdict verdict_on(const PromotionHistory& own, const PromotionHistory& other);
 
 }  // namespace moldau::links

@@ -48,12 +48,13 @@ struct NewestBackup {
   std::vector<std::string> damaged;
 };
 
-class Shelf {
+class BackupFolder {
  public:
   // The numbers of the backups in each backup generation, in ascending order.
   using Lives = std::map<std::int32_t, std::vector<std::int64_t>>;
 
-  Shelf(rt::Loop& loop, objects::Store& store, std::string_view cluster_id, objects::Limit limit);
+  BackupFolder(rt::Loop& loop, objects::Store& store, std::string_view cluster_id,
+               objects::Limit limit);
 
   rt::Task<Outcome<void>> list();
   // Returns the backups that list() has found.

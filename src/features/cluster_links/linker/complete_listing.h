@@ -11,6 +11,6 @@ using GroupListing = rt::Task<client::ClientResult<Coordinators>>;
 // Runs `listing`, and fails unless every partition of __consumer_offsets had the same leader and
 // leader epoch before and after it. The check is skipped if the principal may not describe that
 // topic.
-GroupListing whole_listing(client::Cluster* cluster, GroupListing listing);
+GroupListing complete_listing(client::Cluster* cluster, GroupListing listing);
 
 }  // namespace moldau::linker

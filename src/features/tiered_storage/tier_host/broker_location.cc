@@ -1,4 +1,4 @@
-#include "tier_host/home.h"
+#include "tier_host/broker_location.h"
 
 #include <algorithm>
 #include <set>
@@ -27,9 +27,11 @@ std::string checksum_text(std::string_view text) {
 
 }  // namespace
 
-std::string TierHome::directory() const { return broker_->storage().metadata_directory().path(); }
+std::string BrokerLocation::directory() const {
+  return broker_->storage().metadata_directory().path();
+}
 
-rt::Task<> TierHome::load() {
+rt::Task<> BrokerLocation::load() {
   rt::Disk& disk = broker_->loop0().disk();
   rt::FileIdentity identity;
   if (auto* identities = dynamic_cast<rt::FileIdentities*>(&disk)) {
@@ -71,7 +73,7 @@ rt::Task<> TierHome::load() {
   }
 }
 
-rt::Task<> TierHome::save(bool held) {
+rt::Task<> BrokerLocation::save(bool held) {
   move_ = Move::kNone;
   vouches_ = vouches_ || !held;
   const std::string text = text_ + (vouches_ ? "" : kHeldHome) + listeners_;

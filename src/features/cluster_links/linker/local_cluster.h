@@ -18,16 +18,16 @@ namespace moldau::linker {
 
 class LinkNode;
 
-class Home {
+class LocalCluster {
  public:
   using Result = wire::ChangeLinksResponse::Result;
 
-  Home(broker::BrokerServices& broker, LinkNode& node);
+  LocalCluster(broker::BrokerServices& broker, LinkNode& node);
 
   [[nodiscard]] broker::BrokerServices& broker() const { return *broker_; }
   [[nodiscard]] rt::Loop& loop() const { return broker_->loop0(); }
   // Returns the holder of a Kafka client that is connected to this cluster.
-  [[nodiscard]] OwnCluster& own_cluster() { return own_; }
+  [[nodiscard]] LocalClient& client() { return own_; }
   [[nodiscard]] AccessCache& access() { return access_; }
   [[nodiscard]] bool is_compacted(const links::LocalTopic& topic) const;
   // Bundles the metadata, the leaders' reports and the current time as input for the planning
@@ -50,12 +50,12 @@ class Home {
 
   broker::BrokerServices* broker_;
   LinkNode* node_;
-  OwnCluster own_;
+  LocalClient own_;
   AccessCache access_;
 };
 
 // Returns whether a change failed only because it was planned on outdated metadata, or because no
 // controller accepted it in time. The caller should then plan it again.
-[[nodiscard]] bool may_pass(const Home::Result& result);
+[[nodiscard]] bool is_transient(const LocalCluster::Result& result);
 
 }  // namespace moldau::linker

@@ -15,13 +15,13 @@
 
 namespace moldau::tier {
 
-inline constexpr std::size_t kMarkedTopicsMax = 64;
+inline constexpr std::size_t kOwnerTopicsMax = 64;
 // A broker that may run on copied disks adds this entry to OwnerRecord::topics to ask the owner for
 // a step. Every release drops the entry with that step, since no topic has this id (frozen).
 inline constexpr std::string_view kStepWanted = "step-wanted";
 
 // The content of the owner record. encode() and decode() of manifest.h convert it.
-struct EraMark {
+struct OwnerRecord {
   // The owner's config::Era as text, which includes its last step.
   std::string era;
   // The highest leader epoch of all the owner's partitions, and no lower than the first epoch of
@@ -31,7 +31,7 @@ struct EraMark {
   // the chain began use these ids to find the chain that they belong to.
   std::vector<std::string> topics;
 
-  friend bool operator==(const EraMark&, const EraMark&) = default;
+  friend bool operator==(const OwnerRecord&, const OwnerRecord&) = default;
 };
 
 [[nodiscard]] inline std::string eras_prefix(std::string_view cluster_id) {

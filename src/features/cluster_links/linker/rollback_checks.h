@@ -13,12 +13,12 @@
 namespace moldau::linker {
 
 // The most partitions that one request may ask about. A larger request gets an empty response.
-inline constexpr std::size_t kPastsInVisitMax = 10'000;
+inline constexpr std::size_t kRollbackChecksMax = 10'000;
 
 // Serves the rollback checks (`pasts`) of a VisitSource request. The response has a verdict and the
 // leader epoch for each partition, and the current position in this cluster's metadata log.
-rt::Task<wire::VisitSourceResponse> tell_pasts(broker::BrokerServices* broker,
-                                               broker::RequestContext context,
-                                               wire::VisitSourceRequest request);
+rt::Task<wire::VisitSourceResponse> serve_rollback_checks(broker::BrokerServices* broker,
+                                                          broker::RequestContext context,
+                                                          wire::VisitSourceRequest request);
 
 }  // namespace moldau::linker

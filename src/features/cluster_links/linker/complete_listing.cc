@@ -1,4 +1,4 @@
-#include "linker/whole_listing.h"
+#include "linker/complete_listing.h"
 
 #include <algorithm>
 #include <map>
@@ -53,7 +53,7 @@ rt::Task<client::ClientResult<CoordinatorSeats>> coordinator_seats(client::Clust
 
 }  // namespace
 
-GroupListing whole_listing(client::Cluster* cluster, GroupListing listing) {
+GroupListing complete_listing(client::Cluster* cluster, GroupListing listing) {
   CO_TRY(co_await cluster->refresh(std::nullopt, cluster->default_deadline()));
   const CoordinatorSeats before = CO_TRY(co_await coordinator_seats(cluster));
   Coordinators groups = CO_TRY(co_await std::move(listing));

@@ -1,5 +1,5 @@
 // The text is "1", and for each term "|ID;WRITER;BEGAN;OFFSETS".
-#include "link_state/lineage.h"
+#include "link_state/promotion_history.h"
 
 #include <algorithm>
 #include <limits>
@@ -50,12 +50,12 @@ Offsets lower_of(const Offsets& one, const Offsets& other) {
   return lower;
 }
 
-Succession claim_against(const Lineage& lineage, std::size_t place) {
+Succession claim_against(const PromotionHistory& lineage, std::size_t place) {
   return place < lineage.first_replaced() ? Succession::kCopied : lineage.succession_of(place);
 }
 
-Verdict verdict_on_rivals(const Lineage& own, std::size_t own_place, const Lineage& other,
-                          std::size_t other_place) {
+Verdict verdict_on_rivals(const PromotionHistory& own, std::size_t own_place,
+                          const PromotionHistory& other, std::size_t other_place) {
   const Term& ours = own.last();
   const Term& theirs = other.last();
   const Succession own_way = claim_against(own, own_place);
@@ -88,13 +88,15 @@ base::TopicId Term::topic_id() const {
   return base::TopicId(topic.value_or(base::kZeroUuid));
 }
 
-Lineage Lineage::of(const base::TopicId& id, const TopicState& state, std::string_view cluster_id) {
-  Lineage lineage(Term{.id = state.history.term.empty() ? id.to_string() : state.history.term});
+PromotionHistory PromotionHistory::of(const base::TopicId& id, const TopicState& state,
+                                      std::string_view cluster_id) {
+  PromotionHistory lineage(
+      Term{.id = state.history.term.empty() ? id.to_string() : state.history.term});
   if (!state.history.parent.empty() && state.history.parent != lineage.last().id) {
     lineage.terms_[0].starts = state.history.ends;
     lineage.terms_.insert(lineage.terms_.begin(), Term{.id = state.history.parent});
   }
-  if (const std::optional<Lineage>& stored = state.history.lineage) {
+  if (const std::optional<PromotionHistory>& stored = state.history.lineage) {
     const bool current = stored->last().id == lineage.last().id;
     lineage = current ? *stored : lineage.completed_by(*stored);
   }
@@ -108,13 +110,13 @@ Lineage Lineage::of(const base::TopicId& id, const TopicState& state, std::strin
   return lineage;
 }
 
-std::optional<Lineage> Lineage::parse(std::string_view text) {
+std::optional<PromotionHistory> PromotionHistory::parse(std::string_view text) {
   if (text.size() > kLineageBytesMax) return std::nullopt;
   const std::vector<std::string_view> fields = config::fields_of(text, '|');
   if (fields.size() < 2 || fields.size() > kLineageTermsMax + 1 || fields[0] != kLineageVersion) {
     return std::nullopt;
   }
-  Lineage lineage;
+  PromotionHistory lineage;
   for (std::size_t i = 1; i < fields.size(); ++i) {
     std::optional<Term> term = parse_term(fields[i]);
     if (!term || lineage.place_of(term->id)) return std::nullopt;
@@ -123,27 +125,27 @@ std::optional<Lineage> Lineage::parse(std::string_view text) {
   return lineage;
 }
 
-bool Lineage::is_well_formed(std::string_view text) {
+bool PromotionHistory::is_well_formed(std::string_view text) {
   const std::vector<std::string_view> fields = config::fields_of(text, '|');
   return fields.size() >= 2 && fields[0] == kLineageVersion &&
          std::all_of(fields.begin() + 1, fields.end(),
                      [](std::string_view term) { return parse_term(term).has_value(); });
 }
 
-std::string Lineage::text() const {
+std::string PromotionHistory::text() const {
   std::string text(kLineageVersion);
   for (const Term& term : terms_) text += term_text(term);
   return text;
 }
 
-std::optional<std::size_t> Lineage::place_of(std::string_view term_id) const {
+std::optional<std::size_t> PromotionHistory::place_of(std::string_view term_id) const {
   const auto found = std::ranges::find(terms_, term_id, &Term::id);
   if (found == terms_.end()) return std::nullopt;
   return static_cast<std::size_t>(found - terms_.begin());
 }
 
 // A mirror may be promoted before it has reached the start of the term that it knows of.
-std::optional<Offsets> Lineage::end_of(std::size_t place) const {
+std::optional<Offsets> PromotionHistory::end_of(std::size_t place) const {
   ASSERT(place + 1 < terms_.size());
   Offsets end = terms_[place + 1].starts;
   for (std::size_t i = place + 1; i < terms_.size(); ++i) {
@@ -154,7 +156,7 @@ std::optional<Offsets> Lineage::end_of(std::size_t place) const {
 }
 
 // The id of a restored term is that of its topic, without a step.
-Succession Lineage::succession_of(std::size_t place) const {
+Succession PromotionHistory::succession_of(std::size_t place) const {
   if (place + 1 >= terms_.size()) return Succession::kNone;
   for (std::size_t i = place + 1; i < terms_.size(); ++i) {
     if (terms_[i].id != terms_[i].topic_id().to_string()) return Succession::kPromoted;
@@ -163,25 +165,25 @@ Succession Lineage::succession_of(std::size_t place) const {
                                                        : Succession::kCopied;
 }
 
-std::size_t Lineage::first_replaced() const {
+std::size_t PromotionHistory::first_replaced() const {
   std::size_t place = terms_.size() - 1;
   while (place > 0 && !terms_[place - 1].spared) --place;
   return place;
 }
 
-bool Lineage::ends_as_copy() const {
+bool PromotionHistory::ends_as_copy() const {
   return terms_.size() > 1 && succession_of(terms_.size() - 2) == Succession::kCopied;
 }
 
-Lineage Lineage::restored_as(Term next, bool takes_over) const {
+PromotionHistory PromotionHistory::restored_as(Term next, bool takes_over) const {
   ASSERT(next.began == base::Timestamp(0));
-  Lineage longer = followed_by(std::move(next));
+  PromotionHistory longer = followed_by(std::move(next));
   if (!takes_over) longer.terms_.back().began = last().began;
   return longer;
 }
 
-Lineage Lineage::followed_by(Term next) const {
-  Lineage longer = *this;
+PromotionHistory PromotionHistory::followed_by(Term next) const {
+  PromotionHistory longer = *this;
   next.began = std::min(std::max(next.began, last().began + 1), base::Timestamp(kTermTimeMax));
   if (!is_term_word(next.writer)) next.writer.clear();
   longer.terms_.push_back(std::move(next));
@@ -189,8 +191,8 @@ Lineage Lineage::followed_by(Term next) const {
   return longer;
 }
 
-Lineage Lineage::completed_by(const Lineage& known) const {
-  Lineage whole = *this;
+PromotionHistory PromotionHistory::completed_by(const PromotionHistory& known) const {
+  PromotionHistory whole = *this;
   for (std::size_t i = 0; i < terms_.size(); ++i) {
     const std::optional<std::size_t> place = known.place_of(terms_[i].id);
     if (!place) continue;
@@ -213,14 +215,14 @@ Lineage Lineage::completed_by(const Lineage& known) const {
   return whole;
 }
 
-Lineage Lineage::as_claim() const {
-  Lineage brief;
+PromotionHistory PromotionHistory::as_claim() const {
+  PromotionHistory brief;
   brief.terms_.assign(terms_.begin() + static_cast<std::ptrdiff_t>(first_replaced()), terms_.end());
   for (Term& term : brief.terms_) term.starts.clear();
   return brief;
 }
 
-void Lineage::fit_limits() {
+void PromotionHistory::fit_limits() {
   while (terms_.size() > kLineageTermsMax) {
     terms_[0].spared = terms_[0].spared || terms_[1].spared;
     terms_.erase(terms_.begin() + 1);
@@ -232,7 +234,7 @@ void Lineage::fit_limits() {
   }
 }
 
-void Lineage::store(TopicState& state, bool whole) const {
+void PromotionHistory::store(TopicState& state, bool whole) const {
   state.history.term = last().id;
   state.history.parent = terms_.size() > 1 ? terms_[terms_.size() - 2].id : "";
   state.history.ends = last().starts;
@@ -243,11 +245,11 @@ void Lineage::store(TopicState& state, bool whole) const {
   if (whole) state.history.lineage = *this;
 }
 
-bool keeps_lineages(const metadata::Image& image) {
-  return image.feature_level(metadata::kMoldauVersionFeature) >= metadata::kLineageLevel;
+bool stores_promotion_history(const metadata::Image& image) {
+  return image.feature_level(metadata::kMoldauVersionFeature) >= metadata::kPromotionHistoryLevel;
 }
 
-Verdict verdict_on(const Lineage& own, const Lineage& other) {
+Verdict verdict_on(const PromotionHistory& own, const PromotionHistory& other) {
   for (std::size_t place = own.terms().size(); place-- > 0;) {
     const std::optional<std::size_t> other_place = other.place_of(own.terms()[place].id);
     if (!other_place) continue;
