@@ -48,18 +48,18 @@ wire::UnknownTags log_identity_tags(const std::optional<LogIdentity>& lineage) {
   if (!lineage) return {};
   const EpochFingerprint mark = lineage->mark.value_or(EpochFingerprint{});
   wire::UnknownTags tags;
-  tags.push_back(
-      wire::lineage_body_tag({.node = lineage->replica.id,
-                              .directory = lineage->replica.directory,
-                              .founded = lineage->founded.value_or(base::Timestamp(-1)),
-                              .voters_offset = lineage->voters_offset.value_or(base::kNoOffset),
-                              .epoch = mark.epoch,
-                              .began = mark.began}));
+  tags.push_back(wire::log_identity_body_tag(
+      {.node = lineage->replica.id,
+       .directory = lineage->replica.directory,
+       .founded = lineage->founded.value_or(base::Timestamp(-1)),
+       .voters_offset = lineage->voters_offset.value_or(base::kNoOffset),
+       .epoch = mark.epoch,
+       .began = mark.began}));
   add_history_tag(tags, wire::kEpochHistoryTag, lineage->history);
   if (lineage->testimony) {
     const std::vector<std::byte> told = encode_progress_report(*lineage->testimony);
     tags.push_back(
-        {.tag = wire::kTestimonyTag, .bytes = base::SharedBytes::copy_of(base::Bytes(told))});
+        {.tag = wire::kProgressReportTag, .bytes = base::SharedBytes::copy_of(base::Bytes(told))});
   }
   if (lineage->address) tags.push_back(voter_address_tag(*lineage->address));
   add_history_tag(tags, wire::kUncommittedEpochsTag, lineage->uncommitted);
@@ -67,7 +67,7 @@ wire::UnknownTags log_identity_tags(const std::optional<LogIdentity>& lineage) {
 }
 
 std::optional<LogIdentity> log_identity_in(const wire::UnknownTags& tags) {
-  const auto body = wire::lineage_body_in(tags);
+  const auto body = wire::log_identity_body_in(tags);
   if (!body) return std::nullopt;
   LogIdentity lineage;
   lineage.replica.id = body->node;
@@ -77,7 +77,7 @@ std::optional<LogIdentity> log_identity_in(const wire::UnknownTags& tags) {
   if (body->began.value() >= 0) lineage.mark = {.epoch = body->epoch, .began = body->began};
   const base::SharedBytes spans = wire::tag_content(tags, wire::kEpochHistoryTag);
   lineage.history = decode_history(spans.span());
-  const base::SharedBytes told = wire::tag_content(tags, wire::kTestimonyTag);
+  const base::SharedBytes told = wire::tag_content(tags, wire::kProgressReportTag);
   lineage.testimony = decode_progress_report(told.span());
   lineage.address = voter_address_in(tags);
   const base::SharedBytes uncommitted = wire::tag_content(tags, wire::kUncommittedEpochsTag);

@@ -35,18 +35,18 @@ std::vector<std::byte> encode_progress_report(const ProgressReport& testimony) {
   const unsigned flags = (testimony.witnessed.restored ? kRestoredFlag : 0U) |
                          (testimony.just_started ? kJustStartedFlag : 0U) |
                          (testimony.accepts_loss ? kAcceptsLossFlag : 0U);
-  wire::TestimonyBody body{.flags = static_cast<std::uint8_t>(flags)};
+  wire::ProgressReportBody body{.flags = static_cast<std::uint8_t>(flags)};
   body.voters.reserve(testimony.witnessed.progress.size());
   for (const auto& [voter, reached] : testimony.witnessed.progress) {
     body.voters.push_back({.voter = voter, .epoch = reached.epoch, .end = reached.offset});
   }
-  const base::SharedBytes encoded = wire::testimony_body_tag(body).bytes;
+  const base::SharedBytes encoded = wire::progress_report_body_tag(body).bytes;
   return {encoded.span().begin(), encoded.span().end()};
 }
 
 std::optional<ProgressReport> decode_progress_report(base::Bytes bytes) {
-  const auto body = wire::testimony_body_in(
-      {{.tag = wire::kTestimonyTag, .bytes = base::SharedBytes::copy_of(bytes)}});
+  const auto body = wire::progress_report_body_in(
+      {{.tag = wire::kProgressReportTag, .bytes = base::SharedBytes::copy_of(bytes)}});
   if (!body) return std::nullopt;
   const unsigned flags = body->flags;
   ProgressReport testimony{.witnessed = {.restored = (flags & kRestoredFlag) != 0},

@@ -29,7 +29,7 @@ constexpr GoldenTag kGoldenTags[] = {
     {19982, "MissingStartBody", "00000000000000010000000000000002"},
     {20150, "BlockPlaceBody", "0123"},
     {19820, "MarkerStamp", "f1020304050607080000000000000002"},
-    {19800, "LineageBody",
+    {19800, "LogIdentityBody",
      "000000010102030405060708090a0b0c0d0e0f100000000000000002000000000000000300000004"
      "0000000000000005"},
     {19834, "EpochHistoryBody",
@@ -38,7 +38,7 @@ constexpr GoldenTag kGoldenTags[] = {
     {19854, "EpochHistoryBody",
      "00000001000000000000000200000000000000030000000000000004000000050000000000000006"
      "0000000000000007ffffffffffffffff"},
-    {19852, "TestimonyBody",
+    {19852, "ProgressReportBody",
      "05020000000100000002000000000000000300000004000000050000000000000006"},
     {19853, "VoterAddressBody", "2385412f68"},
     {19831, "DiskProgressBody",
