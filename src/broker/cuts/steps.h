@@ -15,7 +15,7 @@ namespace moldau::cuts {
 // The steps of a cut, in order. The numbers are sent in StepCut requests, and must not change.
 enum class Step : std::int8_t {
   // Lists the broker's transaction coordinators, with a stamp that changes when a transaction
-  // commits.
+  // commits in the cut's topics, or a coordinator moves.
   kLook = 0,
   // Fails if the cut cannot succeed, so that no commit is held back in vain.
   kPrepare = 1,
@@ -29,7 +29,8 @@ enum class Step : std::int8_t {
 };
 
 // The taker retries after these two errors. kMetOtherHold means that another taker is holding back
-// a commit that this one waits for, and kHoldEnded that the hold ran out before its release.
+// a commit that this one waits for, and kHoldEnded that the hold ended before its release, because
+// it took too long or a transaction coordinator moved.
 inline constexpr wire::ErrorCode kMetOtherHold = wire::ErrorCode::kConcurrentTransactions;
 inline constexpr wire::ErrorCode kHoldEnded = wire::ErrorCode::kRequestTimedOut;
 

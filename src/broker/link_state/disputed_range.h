@@ -14,7 +14,8 @@ struct Dispute {
   base::Offset from{0};
   base::Offset upto{0};
   // If the source topic is a fork, this is its first own leader epoch. The batches that the fork
-  // started with have lower epochs, and are disputed too.
+  // started with have lower epochs, and are disputed too. It is INT64_MIN unless
+  // the merge's `fork_epochs` (topic_state.h) has an entry for the source.
   std::int64_t fork_epoch = INT64_MIN;
 
   [[nodiscard]] base::Offset end() const { return fork_epoch > 0 ? base::Offset(INT64_MAX) : upto; }

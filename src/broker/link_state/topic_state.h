@@ -367,7 +367,7 @@ struct MergeState {
   // The ids of the peers that are forks, and of the topics whose records those forks started with.
   std::vector<base::TopicId> merged_forks;
   // A peer's first own leader epoch, by the peer's topic id. There is an entry only if both the
-  // peer and this topic are forks of unknown topics.
+  // peer and this topic are forks, and the peer does not record which topic it was forked from.
   Named<std::int64_t> fork_epochs;
   // The peer of each merging link, by the link's name.
   Named<Peer> peers;

@@ -36,7 +36,8 @@ struct PlacementBroker {
   std::optional<base::Duration> down_for{};
   base::Duration active_for = base::Duration::max();
   std::vector<Disk> disks{};
-  // False if the broker has not reported its disks since its last reassignment ended.
+  // False if the broker has not reported its disks since its last reassignment ended, or if its
+  // report lacks one of them.
   bool disks_current = true;
 };
 

@@ -35,7 +35,8 @@ struct LocalQuorumState {
 // What another controller has reported about itself.
 struct PeerReport {
   NamedNode node;
-  // Why the peer has not responded; empty if it has. If this is set, the fields below are empty.
+  // Why the peer gave no response, or which error it returned; empty on success. If this is set,
+  // the fields below are empty.
   std::string silence;
   std::string cluster_id;
   bool knows_leader = false;

@@ -18,7 +18,8 @@ struct TopicVerdict {
     // The two sides agree in everything that `outcome.compared` counts.
     kEqual,
     kDifferent,
-    // An error prevented the comparison.
+    // An error or the topic's state prevented the comparison, or no difference was found but the
+    // link has stopped copying the topic.
     kFailed,
     // The topic was skipped, because the link does not copy it at present or merges it without
     // compaction.
@@ -27,8 +28,8 @@ struct TopicVerdict {
 
   base::TopicName name;
   Kind kind = Kind::kEqual;
-  // Says why the comparison failed, why the topic was skipped, or that the link has skipped some
-  // records.
+  // Says why the comparison failed, why the topic was skipped, or what limits an equal result,
+  // such as records that the link has skipped.
   std::string why;
   // True if the topic is compacted. `outcome` then counts keys instead of records.
   bool is_table = false;

@@ -1,4 +1,4 @@
-// Marks of copied batches, and what a source's answers prove about them.
+// Fingerprints of copied batches, and what a source's responses prove about them.
 #include "links/continuity.h"
 
 #include <algorithm>

@@ -104,6 +104,7 @@ class Draft {
   // Returns whether the broker has the partition on a disk whose reported usage is over the limit.
   [[nodiscard]] bool is_on_full_disk(const Part& part, Seat seat) const;
   // Counts the brokers of `seats`, other than `leaving`, that share a region or a rack with `seat`.
+  // A broker without a rack gets 1 for each if the topic needs several racks or regions, else 0.
   [[nodiscard]] Crowd crowd(const Part& part, const Seats& seats, Seat seat, Seat leaving) const;
   // Returns how many more racks and regions the brokers `seats` would need for a commit.
   [[nodiscard]] int shortfall(const Part& part, const Seats& seats) const;
