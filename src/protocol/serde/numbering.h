@@ -52,7 +52,7 @@ enum class NumberingFit : std::uint8_t {
 };
 
 // Says how well the numbering of a stored schema suits the client that sent `sent`. The two must be
-// the same schema apart from their numbering.
+// the same schema apart from their numbering: their texts in TextForm::kIdentity must be equal.
 [[nodiscard]] NumberingFit numbering_fit(Sent sent, const Schema& stored);
 
 // A stored Protobuf text that declares map entry types is served as text_with_places(), since

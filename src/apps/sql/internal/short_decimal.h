@@ -18,8 +18,8 @@ struct ShortDecimal {
   std::int64_t units = 0;
   int places = 0;
 
-  // Parses digits with an optional minus and an optional point. Returns nullopt for any other text,
-  // and for one that is too long.
+  // Parses digits with an optional minus and an optional point, which a digit must follow.
+  // Returns nullopt for any other text, and for one that is too long.
   [[nodiscard]] static std::optional<ShortDecimal> of(std::string_view text) {
     const bool negative = text.starts_with('-');
     if (negative) text.remove_prefix(1);
@@ -41,7 +41,7 @@ struct ShortDecimal {
   }
 
   // Applies one of + - * %, or divides for any other operator. Returns nullopt if the result does
-  // not fit, as a quotient with infinitely many digits never does.
+  // not fit, as a quotient with infinitely many digits never does, or if a divisor is not above 0.
   [[nodiscard, gnu::always_inline]] std::optional<ShortDecimal> computed(char operation,
                                                                          ShortDecimal other) const {
     ShortDecimal result = *this;
@@ -72,7 +72,7 @@ struct ShortDecimal {
   }
 
   // Returns the nearest double to a quotient that has infinitely many digits. Returns nullopt for
-  // any other quotient, and for operands that are too large.
+  // any other quotient, for operands that are too large, and for a divisor that is not above 0.
   [[nodiscard]] std::optional<double> endless_quotient(ShortDecimal divisor) const {
     ShortDecimal above = *this;
     if (divisor.units <= 0 || !above.widen(divisor.places) || !divisor.widen(places))

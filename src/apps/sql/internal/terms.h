@@ -100,7 +100,8 @@ struct Term {
   // Returns the term without the warning of `cuts`, for a use in which the fraction of a second
   // does not matter.
   [[nodiscard]] Term cut_as_meant() const;
-  // Returns the term without the warning that an integer division drops a remainder.
+  // If the term's last operator is /, returns the term without the warning that this division drops
+  // a remainder. Any other term is returned unchanged.
   [[nodiscard]] Term whole_as_meant() const;
   [[nodiscard]] bool has_whole_seconds() const;
   // Takes over the origin and the unit on which all the terms agree. Terms that are the literal
@@ -143,7 +144,7 @@ struct TermCall {
 
 [[nodiscard]] Term computed_term(const Term& left, char operation, const Term& right);
 // Returns the term for text that `sql` computes from `sources`. If one of the sources compares byte
-// by byte (Holds::kBytes), so does the result.
+// by byte (Holds::kBytes) and is not a literal, so does the result.
 [[nodiscard]] Term text_term(std::string sql, std::span<const Term> sources);
 [[nodiscard]] Term field_term(const Term& document, const Term& path);
 // Returns the term for a CAST. `type` is in lower case, and `sizes` are the numbers in brackets

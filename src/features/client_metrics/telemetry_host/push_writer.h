@@ -19,7 +19,8 @@
 namespace moldau::broker {
 
 inline constexpr std::int64_t kQueuedPushBytesMax = std::int64_t{32} << 20;
-// How long a push may wait to be written. This is longer than a change of leader takes.
+// A push whose write fails is retried only while it is younger than this, which is longer than a
+// change of leader takes.
 inline constexpr base::Duration kPushAgeMax = std::chrono::seconds(30);
 
 struct TakenPush {

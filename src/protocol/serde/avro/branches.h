@@ -1,6 +1,6 @@
 // Decides which branch of an Avro union a JSON value means. The encoder follows these rules, and
-// the decoder names a branch, as in {"Deposit": ...}, exactly where the bare value would mean
-// another.
+// the decoder names a branch, as in {"Deposit": ...}, exactly where the bare value would be
+// ambiguous or would not mean that branch.
 #pragma once
 
 #include <cstddef>

@@ -16,7 +16,8 @@
 namespace moldau::serde::avro {
 
 // Returns the Connect type with this name, or an empty one if there is none. `source` is the JSON
-// of the schema's type, from which a decimal's scale is read.
+// of the schema's type, from which a decimal's scale is read. A decimal that needs a scale there
+// and has no valid one also gives an empty type.
 [[nodiscard]] ConnectType connect_type_named(std::string_view name, const json::Value& source);
 // Returns the Connect type of an Avro type. It is empty if the type has one of Avro's own logical
 // types, or cannot hold what its name says.

@@ -36,7 +36,8 @@ class Defaults {
   struct Place {
     const std::pair<Nodes, Nodes>* nodes = nullptr;  // the writer's schema nodes, and the latest's
     bool is_open = false;
-    // The default of each property. It is null where the default depends on a choice such as oneOf.
+    // The defaults of the properties that are new or required in the latest schema. An entry is
+    // null where the default depends on a choice such as oneOf.
     std::map<std::string_view, const json::Value*> defaults;
     std::map<std::string_view, Place*> properties;
     Place* others = nullptr;

@@ -6,8 +6,8 @@
 
 namespace moldau::serde::protobuf {
 
-// Returns the text with LF as its line ends. libprotobuf ends a comment only at LF, so in a file
-// with CR it would skip all that follows a comment.
+// Replaces each CR that ends a line by itself with LF; CR LF stays as it is. libprotobuf ends a
+// comment only at LF, so in a file with CR alone it would skip all that follows a comment.
 [[nodiscard]] std::string with_line_feeds(std::string_view text);
 
 }  // namespace moldau::serde::protobuf
