@@ -25,7 +25,7 @@ bool is_rewritten_by_other(const storage::TierBasis& basis, const tier::Manifest
   // A merge gives objects a new writer too, but leaves the marks.
   if (compacted <= found.start || basis_of(found).marks == basis.marks) return false;
   const auto is_of_other = [&](const auto& object) {
-    // The era's mark may have lacked this cluster's last elections.
+    // The owner record may have lacked this cluster's last elections.
     return object.id.base < compacted &&
            std::int64_t{object.id.writer.value()} - basis.epoch.value() >
                config::kEpochsBetweenEras / 2;

@@ -1,0 +1,1 @@
+"""Turns the schemas of messages and of tagged fields into C++."""
