@@ -1,5 +1,6 @@
-// Finds the stored schemas that cannot be checked completely on a topic whose moldau.schema.key or
-// moldau.schema.value is `full`, and those that clients may read differently.
+// Finds the schema registry's schemas against which a broker cannot check records completely, on
+// topics whose moldau.schema.key or moldau.schema.value is `full`. It also finds the schemas that
+// clients may read differently.
 #pragma once
 
 #include <string>

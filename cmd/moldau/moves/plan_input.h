@@ -18,8 +18,8 @@ struct PlanInput {
   [[nodiscard]] bool balancing() const { return settings.automatic; }
 };
 
-// A setting that the user may not read counts as its default. The controller still refuses a move
-// that breaks a rule.
+// Reads the cluster's replica placement and balancing settings. A setting that the user may not
+// read counts as its default. The controller still refuses a move that breaks a rule.
 [[nodiscard]] rt::Task<client::ClientResult<PlanInput>> read_plan_input(client::Cluster* cluster);
 
 // Describes what each running reassignment waits for, such as "broker 4 to catch up".

@@ -1,7 +1,8 @@
 // Writes the fields of a CSV row as JSON. CSV has no types, so without a schema each field is a
-// string, or null if it is empty. With a schema a field is a string too, unless the schema refuses
-// that and takes a number or a boolean. The schema itself is asked, so all formats work alike.
-// A number that the schema's type would change is refused. Pure.
+// string, or null if it is empty. With a schema a field is a string too, unless the schema rejects
+// a string there and accepts a number or a boolean. The writer finds that out by trying to encode
+// the row, so all schema formats work alike. A number that the schema's type would change is an
+// error. Pure.
 #pragma once
 
 #include <cstddef>
@@ -34,8 +35,9 @@ class JsonWriter {
   // with that one member if the schema describes objects.
   [[nodiscard]] static JsonWriter of_key(const std::string& name, Typing typing);
 
-  // Fails if a JSON Schema has a column's name in another spelling. It would take the column
-  // unchecked, as an additional property. Avro and Protobuf refuse an unknown name themselves.
+  // Fails if a JSON Schema has a property that is a column's name in another spelling. Such a
+  // schema would accept the column unchecked, as an additional property. Avro and Protobuf schemas
+  // need no such check, because they reject an unknown name.
   [[nodiscard]] std::expected<void, std::string> check_names() const;
   // Returns one row as JSON. `fields` has one field for each name. The result is valid until the
   // next call.
@@ -52,8 +54,8 @@ class JsonWriter {
     std::string name;
     std::string json_name;
     std::string cited_path;  // how the schema's errors spell a name that is no plain word
-    // The spellings that the schema last accepted for this column. They are tried first, so that
-    // most rows need one attempt.
+    // The JSON forms in which the schema last accepted this column's fields: whether unquoted, and
+    // how an empty field was written. They are tried first, so that most rows need one attempt.
     bool prefers_literal = false;
     Spelling when_empty = Spelling::kNull;
     // Whether the column's type is a time; unset until the column has had a number.
@@ -63,7 +65,7 @@ class JsonWriter {
     std::optional<std::string> first_error;
   };
 
-  // A column's value as a reader of the record gets it.
+  // A column's value as a consumer gets it by decoding the record.
   struct Shown {
     std::size_t column = 0;
     std::string_view json;  // points into `decoded_`

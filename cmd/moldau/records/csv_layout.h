@@ -1,5 +1,5 @@
-// Finds the header of a CSV text below its titles, and the separator. The result does not depend
-// on the pieces in which the text arrives. Pure.
+// Finds the header row of a CSV text, which may have title rows above it, and finds the separator.
+// The result does not depend on the pieces in which the text arrives. Pure.
 #pragma once
 
 #include <cstddef>
@@ -12,7 +12,8 @@
 
 namespace moldau::cmd::csv {
 
-// If more rows than these have one field each, the text is a table of one column.
+// The most title rows that may precede the header. If more rows than this have one field each, the
+// text is a table of one column.
 inline constexpr std::size_t kTitleRowsMax = 20;
 
 struct Layout {

@@ -25,10 +25,12 @@ class Likeness {
 
   std::string separator_;  // the key separator; empty if CSV never uses it
   bool is_named_csv_;
-  std::size_t lines_left_;  // Only the first lines are split into fields.
-  std::size_t width_ = 0;   // the number of fields in the first row
+  // How many more lines may be split into fields. Only the first lines of the input are.
+  std::size_t lines_left_;
+  std::size_t width_ = 0;  // the number of fields in the first row
   std::size_t rows_ = 0;
-  bool has_header_ = false;  // The first row has no number, and each later one has one.
+  // Whether the first row looks like a header: it has no number, and each later row has one.
+  bool has_header_ = false;
 };
 
 }  // namespace moldau::cmd::csv

@@ -1,6 +1,7 @@
-// Turns a stream of CSV into records: a JSON object for each row, with the header's names. It holds
-// only the text that has no record yet. An input that is ambiguous gives an error or a warning with
-// its line. The results do not depend on the pieces in which the text arrives. Pure.
+// Turns a stream of CSV into records: a JSON object for each row, with the header's names. It
+// buffers only the text that has not become a record yet. An input that is ambiguous gives an error
+// or a warning with its line. The results do not depend on the pieces in which the text arrives.
+// Pure.
 #pragma once
 
 #include <cstddef>
@@ -50,7 +51,7 @@ class Reader {
   [[nodiscard]] std::expected<std::optional<Record>, std::string> next();
   // Returns the warnings since the last call. Each kind of warning is given once per input.
   [[nodiscard]] std::vector<Warning> take_warnings() { return std::exchange(warnings_, {}); }
-  // "orders.csv, line 17": where the row of the last record begins.
+  // Returns where the row of the last record begins, for example "orders.csv, line 17".
   [[nodiscard]] std::string place() const { return place_of(line_); }
 
  private:

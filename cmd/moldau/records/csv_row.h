@@ -11,9 +11,10 @@
 
 namespace moldau::cmd::csv {
 
-// Without a limit, a quote that is never closed would keep the rest of the input in memory.
+// The size limit of one row. Without it, a quote that is never closed would keep the rest of the
+// input in memory.
 inline constexpr std::size_t kRowBytesMax = std::size_t{8} << 20;
-// The limit is the number of columns that a spreadsheet has.
+// The most fields that a row may have. It is the number of columns that a spreadsheet has.
 inline constexpr std::size_t kColumnsMax = 16'384;
 // The separators that are recognized without a line like "sep=;".
 inline constexpr std::string_view kSeparators = ",;\t|";

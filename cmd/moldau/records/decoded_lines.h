@@ -1,6 +1,6 @@
-// Encodes again the keys or the values that `consume --decode --json` has printed, so that they are
-// as in the original records. It uses the schema version and the Protobuf message that each line
-// names, and puts the schema's id back where it was: in a header or before the payload.
+// Turns the JSON keys or values that `consume --decode --json` has printed back into the bytes of
+// the original records. It uses the schema version and the Protobuf message that each line names,
+// and puts the schema's id back where it was: in a header or before the payload.
 #pragma once
 
 #include <map>

@@ -1,5 +1,5 @@
-// Recognizes text that `produce` would cut into the wrong records. Lines may also be binary, so
-// each test says yes only for what is text throughout. Pure.
+// Recognizes text input that `produce` would split into the wrong records. The lines of an input
+// may also be binary data, so each test returns true only for input that is text throughout. Pure.
 #pragma once
 
 #include <cstddef>

@@ -14,8 +14,8 @@
 
 namespace moldau::logformat {
 
-// What a test has learnt about its field from the records. Over several records the highest value
-// counts. The console's API exposes these numbers.
+// What the records searched so far have shown about the field that a FieldTest names. Over several
+// records the highest enumerator counts. The console's API exposes the enumerators' numbers.
 enum class FieldEvidence : std::uint8_t {
   kNothingSearched,
   kNoField,
@@ -39,8 +39,9 @@ class FieldFilter {
   // Whether the record meets all conditions. A field is also looked for among the attributes of a
   // log line, and in JSON that is nested in strings. In an array, any element may match.
   [[nodiscard]] bool passes(std::string_view json);
-  // Whether every test has met its field, so that more records cannot show a misspelt name. Until
-  // then, the caller should also give passes() the records that other filters leave out.
+  // Whether every test has found its field (FieldEvidence::kUnderstood or higher), so that no name
+  // can turn out to be misspelt. Until then, the caller should also give passes() the records that
+  // other filters leave out.
   [[nodiscard]] bool is_understood() const;
   // Returns one finding for each test. `noun` is what the warnings call a record, such as "line".
   [[nodiscard]] std::vector<FieldFinding> findings(std::string_view noun) const;

@@ -17,10 +17,11 @@ struct FieldTest {
   std::string wanted;      // the value to compare with, without its quotes
   std::optional<base::Decimal> number;
   std::optional<ExactTime> time;
-  // Advice if `name` may have been meant as syntax, like "not found"; else empty.
+  // Advice for the user if `name` may have been meant as filter syntax and not as a field's name,
+  // as with "not found". Otherwise it is empty.
   std::string name_doubt;
   bool quoted = false;
-  // `wanted` is taken as one value, but may have been meant as more, like "won or void".
+  // True if `wanted` is taken as one value but may have been meant as several, like "won or void".
   bool ambiguous = false;
   bool follows_or = false;  // `or` joins this test to the one before; `and` binds more tightly
 

@@ -1,6 +1,6 @@
-// What keeps `moldau cluster` from saying "healthy", apart from partitions and brokers that are
-// down. These are the findings of `moldau check` that a failure or an unfinished operating
-// procedure leaves in the quorum and on disks.
+// Finds the reasons for which `moldau cluster` does not say "healthy", apart from partitions and
+// brokers that are down. They are those findings of `moldau check` about the quorum and the disks
+// that a failure or an unfinished operating procedure leaves behind.
 #pragma once
 
 #include "survey/check_facts.h"
@@ -8,7 +8,8 @@
 
 namespace moldau::survey {
 
-// Returns those findings, the most urgent first. Pure.
+// Returns the findings about the quorum and the disks that make the cluster unhealthy, the most
+// urgent first. Pure.
 [[nodiscard]] Findings health_findings(const CheckFacts& facts);
 
 // Fetches the facts that health_findings() needs. `facts->cluster` and the quorum's facts must be

@@ -43,7 +43,8 @@ class RackFixes {
   [[nodiscard]] bool of_regions() const { return kind_ == metadata::SiteKind::kRegion; }
   [[nodiscard]] bool has_own_rule(const MinIsr& settings) const;
   [[nodiscard]] bool has_partition_in_one_site(const client::TopicInfo& topic) const;
-  // Returns the risks that remain if `factor` replicas are spread as widely as the topic allows.
+  // Returns the risks that remain if `factor` replicas are spread over as many regions and racks as
+  // the topic's residency rule (the regions that may hold it) allows.
   [[nodiscard]] metadata::SiteRisks at_best(const MinIsr& settings, std::size_t factor,
                                             const metadata::Minimum& minimum) const;
   [[nodiscard]] std::string rebalance() const;
@@ -54,8 +55,11 @@ class RackFixes {
   const CheckFacts* facts_;
   const MinIsrs* min_isrs_;
   bool serves_rules_ = false;
-  bool rule_fits_all_ = true;  // The controller would accept a minimum of 2 for all brokers.
-  // What to do first, since a higher minimum stops writes while replicas are down.
+  // Whether the controller would accept a minimum of 2 racks (or regions) as the default for all
+  // brokers. It would not if a topic that inherits the default has a partition in only one.
+  bool rule_fits_all_ = true;
+  // A condition that precedes the advice while some replicas are out of sync, since a higher
+  // minimum stops writes while replicas are down. Otherwise it is empty.
   std::string precondition_;
 };
 

@@ -1,5 +1,6 @@
-// A deposed controller responds to reads for a while, but it cannot commit. So only a new record
-// proves that a broker's metadata is the newest. Loop 0.
+// Confirms that this broker's metadata is up to date, by having the controller commit a new record
+// and waiting for it. A read would not prove that: a deposed controller responds to reads for a
+// while, but it cannot commit. Loop 0.
 #pragma once
 
 #include <chrono>

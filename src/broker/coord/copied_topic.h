@@ -14,9 +14,12 @@ struct CopiedTopic {
 
   Takes takes = Takes::kAnyCopy;
   bool read_only = false;
-  bool at_rest = false;    // the topic is a mirror, and no promotion has begun
-  bool returning = false;  // this cluster wrote the topic before, and is promoting it again
-  // Counts the topic's changes of role. It is set only for a topic that was written here and has
+  bool at_rest = false;  // the topic is a mirror, and no switchover or failover has begun
+  // True while a switchover or a failover makes the topic writable again in this cluster, which has
+  // written it before.
+  bool returning = false;
+  // A counter that grows when the topic changes its role, for example from mirror to writable
+  // (links::TopicState::step). It is set only for a topic that was written in this cluster and has
   // become a mirror since.
   std::optional<std::int64_t> step;
 };

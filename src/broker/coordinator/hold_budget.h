@@ -10,7 +10,8 @@ namespace moldau::broker {
 
 class HoldBudget {
  public:
-  // Holds may take 1/`parts` of the time. Unused time is saved up, to at most `saved_max`.
+  // Commit markers may be held back for 1/`parts` of the time. Unused time is saved up, to at most
+  // `saved_max`.
   HoldBudget(int parts, base::Duration saved_max) : parts_(parts), saved_max_(saved_max) {}
 
   void charge(base::Instant began, base::Duration held) {

@@ -17,8 +17,8 @@ namespace moldau::cuts {
 using Report = wire::StepCutResponse;
 using TopicList = std::vector<const metadata::Topic*>;
 
-// Returns the transaction state topic, whose leaders hold back commit markers during a cut. The
-// list is empty if that topic does not exist, and points into the image.
+// Returns the transaction state topic, whose leaders hold back commit markers while a cut (cuts.h)
+// is taken. The list is empty if that topic does not exist, and points into the image.
 [[nodiscard]] TopicList topics_to_hold(const metadata::Image& image);
 // Returns the existing topics whose leaders report offsets: the requested ones, and the consumer
 // offsets topic if the request asks for groups. The list points into the image.
@@ -40,14 +40,16 @@ void add_leaderless(Report& read, const TopicList& topics);
 [[nodiscard]] std::expected<void, std::string> check_leaders(const TopicList& topics,
                                                              const Report& report);
 
-// Returns a hash by which a caller can tell that its last cut is still current. It changes with the
-// transaction coordinators' stamp, the topics, their partition counts, and lacks_leader().
+// Returns a hash by which a caller can tell that its last cut (cuts.h) is still current. It changes
+// with the stamp in the transaction coordinators' responses (see Step::kLook), the topics, their
+// partition counts, and lacks_leader().
 [[nodiscard]] std::int64_t stamp_of(const TopicList& topics, const Report& coordinators);
 
-// Builds the cut, except for its stamp and time. `read` must have passed check_leaders(). `ties`
-// lists the topics that transactions have used together. `mirrored` is the stored cut of the topics
-// that are mirrors. For those it supplies the end offsets, and each group offset that no
-// transaction of this cluster has committed.
+// Builds the cut, except for its stamp and time, from `read`, the partition leaders' offsets, which
+// must have passed check_leaders(). `ties` lists the topics that transactions have used together.
+// `mirrored` is the cut that cluster links have stored for the topics that are mirrors. For those
+// it supplies the end offsets, and each group offset that no transaction of this cluster has
+// committed.
 [[nodiscard]] wire::Cut assemble(const std::vector<base::TopicId>& topics, Report read,
                                  const std::vector<Report::Tie>& ties, const wire::Cut& mirrored);
 

@@ -23,12 +23,13 @@ class BrokerServices;
 
 namespace moldau::cuts {
 
-// A request for a cut of some topics.
+// A request for a cut of some topics: an end offset for each partition, splitting no transaction.
 struct Question {
   std::vector<base::TopicId> topics;
   // Whether the cut should include the groups' committed offsets.
   bool with_groups = false;
-  // The stamp of the cut that the caller already has, or 0 if it has none.
+  // The stamp (see stamp_of() in assembly.h) of the cut that the caller already has, or 0 if it has
+  // none.
   std::int64_t known_stamp = 0;
 };
 
@@ -36,7 +37,8 @@ struct Taken {
   // The new cut, or std::nullopt if the caller's known cut still includes every committed
   // transaction.
   std::optional<wire::Cut> cut;
-  // How far the cut lies in the past because it includes the stored cuts of mirror topics.
+  // How far the cut lies in the past. For mirror topics it uses the cuts that their links have
+  // stored earlier (see MirroredCuts), and so is as old as those.
   base::Milliseconds64 age{0};
 };
 
@@ -51,8 +53,9 @@ struct Failure {
 template <class T>
 using Result = std::expected<T, Failure>;
 
-// Supplies the cuts that links have stored for mirror topics. A mirror's commit markers come from
-// another cluster, so holding back commits in this cluster cannot make its end offsets a cut.
+// Supplies the cuts (end offsets that split no transaction) that links have stored for mirror
+// topics. A mirror's commit markers come from another cluster, so holding back commits in this
+// cluster cannot make its end offsets a cut.
 class MirroredCuts {
  public:
   // Returns a cut of exactly those `topics` that are mirrors, under their local ids. On success

@@ -12,7 +12,8 @@
 
 namespace moldau::cuts {
 
-// The steps of a cut, in order. The numbers are sent in StepCut requests, and must not change.
+// The steps of taking a cut, a set of end offsets that splits no transaction, in order. The numbers
+// are sent in StepCut requests, and must not change.
 enum class Step : std::int8_t {
   // Lists the broker's transaction coordinators, with a stamp that changes when a transaction
   // commits in the cut's topics, or a coordinator moves.
@@ -23,14 +24,15 @@ enum class Step : std::int8_t {
   kHold = 2,
   // Returns the partitions' end offsets and the groups' committed offsets.
   kRead = 3,
-  // Ends the hold, and returns which topics transactions have used together. Fails if the hold had
-  // already ended.
+  // Lets the commit markers that kHold held back be written, and returns which topics transactions
+  // have used together. Fails if that hold had already ended.
   kRelease = 4,
 };
 
-// The taker retries after these two errors. kMetOtherHold means that another taker is holding back
-// a commit that this one waits for, and kHoldEnded that the hold ended before its release, because
-// it took too long or a transaction coordinator moved.
+// The broker that takes a cut (taker.h) retries after these two errors. kMetOtherHold means that a
+// commit which this cut waits for is being held back for another cut. kHoldEnded means that
+// Step::kHold stopped holding back commits before Step::kRelease, because the cut took too long or
+// a transaction coordinator moved.
 inline constexpr wire::ErrorCode kMetOtherHold = wire::ErrorCode::kConcurrentTransactions;
 inline constexpr wire::ErrorCode kHoldEnded = wire::ErrorCode::kRequestTimedOut;
 

@@ -22,9 +22,9 @@ class Taker {
  public:
   explicit Taker(broker::BrokerServices& node);
 
-  // Takes a cut of the requested topics, which must be distinct. `mirrored` is the stored cut of
-  // those that are mirrors. Returns std::nullopt if the caller's known cut still includes every
-  // committed transaction.
+  // Takes a cut of the requested topics, which must be distinct. `mirrored` is the cut that cluster
+  // links have stored for those that are mirrors. Returns std::nullopt if the cut that the caller
+  // already has (Question::known_stamp) still includes every committed transaction.
   rt::Task<Result<std::optional<wire::Cut>>> take(Question question, wire::Cut mirrored);
   void stop() { stop_.request_stop(); }
 

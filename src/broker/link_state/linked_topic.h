@@ -58,14 +58,15 @@ class LocalTopic {
   [[nodiscard]] bool has_source(const base::TopicId& id) const {
     return source_of(*settings_) == id;
   }
-  // Returns the id of the topic's current term, the last one in its promotion history.
+  // Returns the id of the topic's current Term (promotion_history.h), the period in which one
+  // cluster writes it.
   [[nodiscard]] std::string term() const;
   [[nodiscard]] std::optional<Peer> peer(std::string_view link) const;
 
   // Returns an empty change of this topic. The controller applies it only if the topic's step
   // (TopicState::step) is still the current one.
   [[nodiscard]] Change change() const;
-  // Returns a copy of the topic's state with the given phase and the next step number.
+  // Returns a copy of the topic's state with the given phase, and with TopicState::step increased.
   [[nodiscard]] TopicState next_step(Phase phase) const;
   // Adds to `change` the settings in which `next` differs from stored().
   void write(Change& change, const TopicState& next) const;
@@ -86,7 +87,7 @@ class LocalTopic {
 
 // Returns an error message if a replica of the topic is in a region that the topic's residency rule
 // forbids, and otherwise an empty string. That can happen because a topic adopts its source's rule
-// wherever its replicas are; it then gets no more records.
+// regardless of where its own replicas are. The topic then gets no more records.
 [[nodiscard]] std::string residency_violation(const metadata::Image& image,
                                               const LocalTopic& topic);
 
@@ -96,11 +97,11 @@ class Reports {
   void add(wire::ReportLinksResponse response);
 
   // Returns the leader's report on the partition. Returns null if there is none, if its leader
-  // epoch is below the one in the metadata, or if it was made in another step of the topic.
+  // epoch is below the one in the metadata, or if it was made under another TopicState::step.
   [[nodiscard]] const PartitionReport* of(const LocalTopic& topic, std::size_t partition) const;
   // Returns the reports of all partitions, in order, or an empty list if of() is null for any.
   [[nodiscard]] std::vector<const PartitionReport*> all_of(const LocalTopic& topic) const;
-  // Reports whether some partition leader has not yet seen the topic's current step.
+  // Reports whether some partition leader has not yet seen the topic's current TopicState::step.
   [[nodiscard]] bool lag_behind(const LocalTopic& topic) const;
   [[nodiscard]] const LinkNote* note_of(std::string_view link, std::string_view id) const;
 

@@ -16,9 +16,9 @@
 
 namespace moldau::links {
 
-// A history that exceeds the byte limit drops the start offsets of its oldest terms. One that
-// exceeds the limit of terms drops the oldest terms except the first. A former writer of such a
-// term is still recognized, and keeps all its records.
+// The limits of a stored PromotionHistory. One that exceeds the byte limit drops the start offsets
+// of its oldest Terms. One that has too many Terms drops the oldest ones except the first. A
+// cluster that wrote the topic in such a Term is still recognized, and keeps all its records.
 inline constexpr std::size_t kLineageBytesMax = 32'000;
 inline constexpr std::size_t kLineageTermsMax = 100;
 
@@ -28,7 +28,8 @@ struct TopicState;
 // characters, without blanks or the separators of the stored text.
 [[nodiscard]] bool is_term_word(std::string_view word);
 
-// A period in which one cluster writes the topic. A promotion or a restore begins a new one.
+// A period in which one cluster, the "writer", accepts the clients' writes to the topic. A new term
+// begins when a mirror is promoted (made writable), or the topic is restored from tiered storage.
 struct Term {
   // The id of the topic that clients write in this term. If a promotion began the term, "/STEP"
   // follows, where STEP is the TopicState::step of that promotion.
@@ -36,13 +37,15 @@ struct Term {
   // The id of the cluster that writes in this term; empty if it is unknown.
   std::string writer;
   // The time at which the term began, which is later than that of every earlier term. It is 0 for
-  // the first term, and below moldau.version 3. A term that a restore began has the time of the
-  // previous term, plus 1 ms if the restore took over from that term's writer.
+  // the first term, and while the cluster's moldau.version is below 3. A term that a restore began
+  // has the time of the previous term, plus 1 ms if the restored cluster replaced the one that
+  // wrote in that term.
   base::Timestamp began{0};
   // The offset in each partition at which the previous term ended; empty if that is unknown.
   Offsets starts;
-  // True if the next term did not replace this term's writer: that cluster keeps accepting writes,
-  // and the next term is an independent copy. PromotionHistory::text() does not include this flag.
+  // True if the cluster that writes in this term was not replaced when the next term began: it
+  // keeps accepting writes, and the next term's topic is an independent copy.
+  // PromotionHistory::text() does not include this flag.
   bool spared = false;
 
   [[nodiscard]] base::TopicId topic_id() const;
@@ -50,14 +53,15 @@ struct Term {
   friend bool operator==(const Term&, const Term&) = default;
 };
 
-// How the terms after a given term came about. When two clusters have continued from one term
-// independently, the one with the higher value wins.
+// How the Terms that follow a given Term in a history came about. When two clusters have continued
+// from one Term independently, the one with the higher Succession wins.
 enum class Succession : std::uint8_t {
   // No later term exists.
   kNone,
-  // A restore or a promotion made a copy, and did not replace the given term's writer.
+  // A restore or a promotion made an independent copy of the topic, and did not replace the cluster
+  // that wrote in the given term.
   kCopied,
-  // Only restores followed, and they took over from the given term's writer.
+  // Only restores followed, and they replaced the cluster that wrote in the given term.
   kTakenOver,
   // At least one promotion followed.
   kPromoted,
@@ -70,7 +74,7 @@ class PromotionHistory {
 
   // Builds the history of the topic `id` in the cluster `cluster_id` from the topic's state. If the
   // full history is not stored, or a node of release 0.3.0 has not kept it up to date, the last two
-  // terms come from the older settings.
+  // terms come from HistoryState::term, `parent` and `ends`.
   [[nodiscard]] static PromotionHistory of(const base::TopicId& id, const TopicState& state,
                                            std::string_view cluster_id);
   // Parses the result of text(). Returns std::nullopt if the text is malformed, exceeds the limits
@@ -86,14 +90,16 @@ class PromotionHistory {
   [[nodiscard]] const Term& last() const [[clang::lifetimebound]] { return terms_.back(); }
   // Returns the index of the term in terms(), or std::nullopt if the history lacks it.
   [[nodiscard]] std::optional<std::size_t> place_of(std::string_view term_id) const;
-  // Returns the offsets below which the topic has the same records as the writer of the term at
-  // index `place`, or std::nullopt if they are unknown. `place` must not be the last term.
+  // Returns the offsets below which the topic has the same records as the cluster that wrote it in
+  // terms()[place], or std::nullopt if they are unknown. `place` must not be the last term.
   [[nodiscard]] std::optional<Offsets> end_of(std::size_t place) const;
   [[nodiscard]] Succession succession_of(std::size_t place) const;
-  // Returns the index of the first term whose writer the last term replaces. That is the term after
-  // the last one with Term::spared, or 0 if there is none.
+  // Returns the index in terms() from which on the clusters that wrote the topic are replaced by
+  // the one that writes it now. That is the term after the last one with Term::spared, or 0 if
+  // there is none.
   [[nodiscard]] std::size_t first_replaced() const;
-  // Reports whether the last term is a restore that did not take over from the previous writer.
+  // Reports whether the last Term began with a restore that made an independent copy, and did not
+  // replace the cluster that wrote the topic before.
   [[nodiscard]] bool ends_as_copy() const;
 
   [[nodiscard]] PromotionHistory followed_by(Term next) const;
@@ -124,11 +130,11 @@ class PromotionHistory {
 // The result of comparing the local topic's promotion history with that of another cluster's topic.
 struct Verdict {
   enum class Action : std::uint8_t {
-    // Both topics are in the same term, so the one that is not the writer may mirror the other.
+    // Both topics are in the same Term, so the one that clients do not write may mirror the other.
     kCopy,
-    // The local term has replaced the other topic's term.
+    // The local topic has taken over the writes from the other one, so it does not copy from it.
     kStandBy,
-    // The other topic's term has replaced the local one.
+    // The other topic has taken over the writes, so the local one has to become its mirror.
     kFailBack,
     // The topics have no term in common, or both continued independently and nothing shows which
     // did so later.
@@ -142,8 +148,9 @@ struct Verdict {
   // For kFailBack, the offsets below which both topics have the same records; std::nullopt if they
   // are unknown.
   std::optional<Offsets> boundary;
-  // How the winning history continued from the common term. A writer never steps down for kCopied,
-  // because such a copy may be only a rehearsal.
+  // How the winning history continued from the last Term that both have. For kCopied the losing
+  // cluster never stops accepting writes, because such a copy may be only a test of a failover or a
+  // restore.
   Succession by = Succession::kNone;
 };
 

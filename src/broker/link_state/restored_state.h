@@ -17,10 +17,11 @@ struct Restore {
   Offsets ends;
   // True if the restored cluster replaces the original one, and is not a copy beside it.
   bool takes_over = false;
-  // The producers whose transactions had committed group offsets at the backup's cut, in the format
-  // of wire/committers.h.
+  // The producers whose transactions had committed group offsets as of the offsets at which the
+  // backup ends (its cut, see cuts/cuts.h), in the format of wire/committers.h.
   std::string committers{};
-  // For a fork, the offsets at which its own records begin, as the store's manifests record them.
+  // For a fork (a topic that was created with another topic's records), the offsets at which its
+  // own records begin, as the manifests in tiered storage record them.
   Offsets forked_at{};
 };
 

@@ -25,13 +25,13 @@ inline constexpr std::string_view kTrimKey = "moldau.link.copy.trim";
 inline constexpr std::string_view kCommittersKey = "moldau.link.copy.committers";
 inline constexpr std::string_view kForkEpochPrefix = "moldau.link.copy.fork.epoch.";
 inline constexpr std::string_view kTailPrefix = "moldau.link.tails.";
-// This setting holds "ID;STEP" of a switchover. The id is valid only while the topic is in that
-// step.
+// This setting holds "ID;STEP": the id of a switchover, and a TopicState::step. The id is valid
+// only while the topic's step equals STEP.
 inline constexpr std::string_view kSwitchoverKey = "moldau.link.switchover";
 inline constexpr std::string_view kShownKey = "moldau.link.copy.shown";
 inline constexpr std::string_view kNotesFromKey = "moldau.link.copy.since";
-// A rejoin keeps its boundary in moldau.link.ends. Meanwhile this setting holds "=" and the
-// previous value of moldau.link.ends.
+// During a rejoin (Saving::rejoins), moldau.link.ends holds Saving::boundary. Meanwhile this
+// setting holds "=" and the previous value of moldau.link.ends.
 inline constexpr std::string_view kEndsBeforeKey = "moldau.link.copy.ends";
 inline constexpr std::string_view kBeganKey = "moldau.link.copy.began";
 inline constexpr std::string_view kDisputedFromKey = "moldau.link.disputed.from";
@@ -41,11 +41,12 @@ inline constexpr std::string_view kInheritedPrefix = "moldau.link.copy.inherited
 inline constexpr std::string_view kForkedAtKey = "moldau.link.forked.at";
 inline constexpr std::string_view kSharedOriginsPrefix = "moldau.link.copy.kin.";
 inline constexpr std::string_view kRejoinFloorPrefix = "moldau.link.copy.floor.";
-// The key of a partition's CopyNote is this prefix and the partition number. In a merged topic, a
-// dot and the id of the peer's topic follow.
+// The key of a partition's CopyNote (links/partition_state.h) is this prefix and the partition
+// number. In a topic that merges other clusters' topics, a dot and Peer::topic_id follow.
 inline constexpr std::string_view kCopyNotePrefix = "moldau.link.copy.note.";
-// The key of a merge's checkpoints is this prefix, the id of the peer's topic, a dot, and the index
-// of a block of kCheckpointsInSetting partitions.
+// These settings store how far a link has read a topic that it merges into this one (see
+// Peer::checkpoint). The key is this prefix, Peer::topic_id, a dot, and the index of a block of
+// kCheckpointsInSetting partitions.
 inline constexpr std::string_view kCheckpointsPrefix = "moldau.link.copy.read.";
 
 // Each parse() returns false for a damaged text, and ignores fields that a later release has

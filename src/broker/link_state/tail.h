@@ -15,12 +15,12 @@
 
 namespace moldau::links {
 
-// The number of open transactions that fit into a topic setting. If more are open, the side topic
-// keeps the records of every transaction from Tail::first on.
+// The most open transactions that a Tail lists, so that it fits into a topic setting. If more are
+// open, the topic TOPIC.diverged-N keeps the records of every transaction from Tail::first on.
 inline constexpr std::size_t kTailTransactionsMax = 750;
 
 struct Tail {
-  // The first offset that the side topic copies.
+  // The first offset that is copied to TOPIC.diverged-N, the topic that keeps the removed records.
   base::Offset first{0};
   // The offset to which the partition is truncated.
   base::Offset end{0};
@@ -31,20 +31,21 @@ struct Tail {
   [[nodiscard]] static Tail of(base::Offset end, std::map<base::ProducerId, base::Offset> open);
   [[nodiscard]] std::string text() const;
   [[nodiscard]] static std::optional<Tail> parse(std::string_view text);
-  // Returns the batch as the side topic stores it. A batch that stays valid in the original topic
-  // is emptied, so that nobody writes its records a second time from the side topic.
+  // Returns the batch as TOPIC.diverged-N, the topic that keeps the removed records, stores it. A
+  // batch that stays valid in the original topic is emptied, so that nobody writes its records a
+  // second time from TOPIC.diverged-N.
   [[nodiscard]] record::StoredBatch for_side_topic(record::StoredBatch batch) const;
 
   friend bool operator==(const Tail&, const Tail&) = default;
 };
 
-// Finds a partition's tail. The caller passes the log's batches to take() in order, starting at the
-// last stable offset.
+// Finds a partition's Tail, the records that a failover removes so as to split no transaction. The
+// caller passes the log's batches to take() in order, starting at the last stable offset.
 class TailSearch {
  public:
   explicit TailSearch(base::Offset cut_end) : cut_end_(cut_end) {}
 
-  // Returns the tail if `batch` is the first commit marker beyond the cut, and otherwise
+  // Returns the Tail if `batch` is the first commit marker at or beyond `cut_end`, and otherwise
   // std::nullopt.
   [[nodiscard]] std::optional<Tail> take(const record::StoredBatch& batch);
 

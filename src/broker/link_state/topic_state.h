@@ -27,10 +27,12 @@
 
 namespace moldau::links {
 
-// A side topic has this in place of a link's name, because it copies from its own cluster.
+// The link name of a topic TOPIC.diverged-N, which keeps the records that are truncated from TOPIC.
+// It copies them from its own cluster, and so has no real link.
 inline constexpr std::string_view kOwnCluster = "(this cluster)";
 
-// Identifies the mirror that is taking a topic over, and for which the topic rejects writes.
+// Identifies the mirror in another cluster that is taking over a topic's writes. The topic rejects
+// writes because of it (the phase Fenced).
 struct Fence {
   std::string cluster_id;
   // The mirror's topic id.
@@ -51,7 +53,8 @@ struct Open {
 
 // A link writes the topic, and clients can only read it.
 struct Mirror {
-  // For a side topic, the offset at which it starts to copy each partition. Otherwise it is empty.
+  // For a topic TOPIC.diverged-N, which keeps the records that are truncated from TOPIC, the offset
+  // at which it starts to copy each partition. Otherwise it is empty.
   Offsets from;
 
   friend bool operator==(const Mirror&, const Mirror&) = default;
@@ -62,20 +65,20 @@ struct Draining {
   // The id of the switchover. Topics with the same id are promoted together. It is empty if release
   // 0.3.0 began the switchover.
   std::string switchover;
-  // If the source cannot be fenced, as with Apache Kafka, these are its end offsets at the start of
-  // the switchover. The switchover is cancelled if they change.
+  // If the source cannot be made to reject writes, as with Apache Kafka, these are its end offsets
+  // at the start of the switchover. The switchover is cancelled if they change.
   Offsets quiet_ends;
 
   friend bool operator==(const Draining&, const Draining&) = default;
 };
 
-// The link has stopped copying, and the promotion waits until the replicas agree on the end
-// offsets.
+// The mirror is being promoted (made writable). The link has stopped copying, and the promotion
+// waits until the replicas agree on the end offsets.
 struct Sealing {
   friend bool operator==(const Sealing&, const Sealing&) = default;
 };
 
-// The promotion aborts the transactions that are open in the mirror.
+// The last phase of making a mirror writable: the transactions that are open in it are aborted.
 struct Closing {
   // The mirror's log end offsets before any abort marker was appended; empty if they are unknown.
   Offsets ends;
@@ -90,24 +93,26 @@ struct Fenced {
   friend bool operator==(const Fenced&, const Fenced&) = default;
 };
 
-// The first phase of a failback or a rejoin: a side topic copies the records that the source lacks.
+// The topic has records that its source lacks, and TOPIC.diverged-N copies them before they are
+// truncated. This is the first phase of a failback (the topic becomes a mirror of the one that took
+// over its writes) or of a rejoin (see `rejoins`).
 struct Saving {
-  // The records from these offsets on go to the side topic. The list must not be empty, and
+  // The records from these offsets on go to TOPIC.diverged-N. The list must not be empty, and
   // can_store() must be true for it.
   Offsets boundary;
   // Below these offsets the source's log was found to equal the local one. A compacted topic saves
   // all records from these offsets on.
   Offsets shown;
-  // True for a rejoin, in which a mirror follows a source that has lost records. The topic then
-  // stays in its term, and so keeps HistoryState::ends.
+  // True for a rejoin, in which a mirror follows a source that has lost records. The same cluster
+  // still writes the topic, so no new Term begins, and HistoryState::ends is kept.
   bool rejoins = false;
 
   friend bool operator==(const Saving&, const Saving&) = default;
 };
 
-// The second phase of a failback or a rejoin: the replicas truncate the records that were saved.
+// The phase after Saving: the replicas truncate the records that TOPIC.diverged-N has copied.
 struct Rewinding {
-  // The side topic has the records from these offsets on.
+  // The topic TOPIC.diverged-N has a copy of the records from these offsets on.
   Offsets boundary;
   // The offset to which each partition is truncated. It is the boundary, or 0 for a compacted
   // partition that has to be copied again from the start.
@@ -124,8 +129,8 @@ struct Rewinding {
 
 using Phase = std::variant<Open, Mirror, Draining, Sealing, Closing, Fenced, Saving, Rewinding>;
 
-// The allowed changes of phase, as pairs of the old and the new one. A new step may also keep the
-// phase.
+// The allowed changes of phase, as pairs of the old and the new one. TopicState::step may also grow
+// without a change of phase.
 inline constexpr auto kTransitions = [] {
   using enum config::LinkState;
   return std::to_array<std::pair<config::LinkState, config::LinkState>>({
@@ -135,27 +140,28 @@ inline constexpr auto kTransitions = [] {
       {kDraining, kMirror},
       // The mirror has all records, or a failover ends the switchover.
       {kDraining, kSealing},
-      // A failover begins, or a side topic has copied the whole tail.
+      // A failover begins, or a topic TOPIC.diverged-N has copied all records that it is to keep.
       {kMirror, kSealing},
       // The end offsets are stored.
       {kSealing, kClosing},
-      // The promotion is complete, and a new term begins.
+      // The mirror becomes writable, and a new Term (promotion_history.h) begins.
       {kClosing, kOpen},
       // A mirror of the topic takes over.
       {kOpen, kFenced},
       // That mirror has cancelled its switchover, or `moldau link forget` has lifted the fence.
       {kFenced, kOpen},
-      // A former writer fails back.
+      // The topic was written here until a failover, and begins to become a mirror of its
+      // successor.
       {kOpen, kSaving},
-      // A fenced former writer fails back.
+      // Likewise, for a topic that already rejects writes.
       {kFenced, kSaving},
       // A mirror has records that its source lacks.
       {kMirror, kSaving},
       // A draining mirror has records that its source lacks.
       {kDraining, kSaving},
-      // The side topic has the tail.
+      // TOPIC.diverged-N has copied the records that the source lacks.
       {kSaving, kRewinding},
-      // The tail is truncated.
+      // The records that the source lacks are truncated.
       {kRewinding, kMirror},
       // The stored truncation offsets are unreadable, and are computed again.
       {kRewinding, kSaving},
@@ -169,8 +175,8 @@ struct Peer {
   std::string link;
   std::string cluster_id;
   base::TopicId topic_id;
-  // How far the link has read each of the peer's partitions. Every record below is committed in the
-  // local topic, or has lost a conflict against a record that is.
+  // How far the link has read each partition of the other cluster's topic. Every record below is
+  // committed in the local topic, or has lost a conflict against a record that is.
   Offsets checkpoint;
 
   friend bool operator==(const Peer&, const Peer&) = default;
@@ -186,12 +192,12 @@ struct Reader {
   friend bool operator==(const Reader&, const Reader&) = default;
 };
 
-// Describes how the topic was last promoted. Release 0.3.0 promotes without storing this, so it is
-// valid only while `term` equals HistoryState::parent.
+// Describes how the topic was last promoted, from a mirror to a writable topic. Release 0.3.0
+// promotes without storing this, so it is valid only while `term` equals HistoryState::parent.
 struct Promotion {
   // The wire::LinkCommand that promoted the topic.
   std::int8_t command = 0;
-  // The id of the term that the promotion ended.
+  // The id of the Term (promotion_history.h) that the promotion ended.
   std::string term;
   // The number of groups that kept their local offsets instead of getting the source's.
   std::int32_t groups_left = 0;
@@ -209,12 +215,14 @@ struct Promotion {
 // The progress of a failover that truncates the topic to a cut, a set of end offsets that splits no
 // transaction. After the phase Sealing, it records the result.
 struct Trim {
-  // In turn, the leaders find their tails, a side topic saves them, and the replicas truncate them.
-  // kNone means that no cut is used. The numbers are stored, and must not change.
+  // The stages in order: the leaders find the records to remove (Tail, in tail.h), the topic
+  // TOPIC.diverged-N copies them, and the replicas truncate them. kNone means that no cut is used.
+  // The numbers are stored, and must not change.
   enum class Stage : std::uint8_t { kNone, kFinding, kSaving, kRewinding, kDone };
 
   Stage stage = Stage::kNone;
-  // True if the topic had reached the cut, and no transaction is committed in only some partitions.
+  // True if the mirror had copied everything up to the cut's end offsets, and no transaction is
+  // committed in only some partitions.
   bool whole = false;
   // True if some partition had records to truncate.
   bool has_tail = false;
@@ -222,7 +230,7 @@ struct Trim {
   friend bool operator==(const Trim&, const Trim&) = default;
 };
 
-// Identifies the topic whose truncated records a side topic holds.
+// In the state of a topic TOPIC.diverged-N, identifies TOPIC, whose truncated records it holds.
 struct TailOf {
   std::string name;
   base::TopicId id;
@@ -230,8 +238,9 @@ struct TailOf {
   friend bool operator==(const TailOf&, const TailOf&) = default;
 };
 
-// When a merge first reads a promoted mirror, the merged topic may already have records from that
-// mirror's former writer. `held` says up to which offsets, and `term` is the former writer's term.
+// A link may begin to merge from a topic that was a mirror until a promotion. The local topic may
+// then already have some of its records, from the cluster that wrote them before that promotion.
+// `held` says up to which offsets, and `term` is the id of the Term in which that cluster wrote.
 struct Inherited {
   std::string term;
   Offsets held;
@@ -247,8 +256,9 @@ struct Compacted {
   friend bool operator==(const Compacted&, const Compacted&) = default;
 };
 
-// A period that does not count towards the records' age for retention.ms, because the mirror's cut
-// hid records from consumers during it. The default value means no pause.
+// A period that does not count towards the records' age for retention.ms. During it, consumers of
+// the mirror could not read the records beyond its cut (cuts/cuts.h), the end offsets that split no
+// transaction. The default value means no pause.
 struct RetentionPause {
   base::Timestamp from{INT64_MAX};
   base::Timestamp until{INT64_MAX};
@@ -259,14 +269,15 @@ struct RetentionPause {
 };
 
 // Whether a mirror is still making its initial copy, and so may lack keys. With kAwaitsWholeSource
-// the source is not known to be complete itself; with kCopiesWholeSource it is.
+// the source is not known to have all keys itself; with kCopiesWholeSource it is.
 enum class Filling : std::uint8_t { kNo, kAwaitsWholeSource, kCopiesWholeSource };
-// Whether a topic is merged, and how: as a table with compaction, or as a union without it.
-// kAsEither comes from release 0.3.0, which does not store the kind.
+// Whether links merge other clusters' records into the topic, and how: with compaction (kAsTable)
+// or without (kAsUnion). kAsEither comes from release 0.3.0, which does not store the kind.
 enum class Merged : std::uint8_t { kNo, kAsEither, kAsTable, kAsUnion };
 
-// For each origin of merged records (see origin_id()), the origin's offsets up to which the local
-// topic has those records.
+// How much a merged topic has of each origin, the cluster and topic in which records were first
+// written. The key is origin_id() (links/batches.h), and the value is the origin's offsets up to
+// which the local topic has its records.
 using Positions = std::map<std::int64_t, Offsets>;
 // Reports whether the positions fit into a topic setting.
 [[nodiscard]] bool can_store(const Positions& positions);
@@ -277,27 +288,31 @@ using Named = std::map<std::string, Value, std::less<>>;
 
 // The part of a topic's state that describes it as a mirror.
 struct MirrorState {
-  // If the source is a mirror too, the ids of the topics from the source back to the writer.
+  // If the source is a mirror too, the ids of the topics from the source back to the one that
+  // clients write.
   std::vector<base::TopicId> chain;
-  // The last time at which the mirror was known to have all records of the writer.
+  // The last time at which the mirror was known to have all records of the topic that clients
+  // write.
   std::optional<base::Timestamp> synced;
-  // The time at which the topic became a mirror again, in a failback or a rejoin. Group offsets
-  // that were committed before then belong to an earlier term.
+  // The time at which the topic became a mirror again, in a failback or a rejoin (see Saving).
+  // Group offsets that were committed before then belong to an earlier Term (promotion_history.h).
   std::optional<base::Timestamp> since;
   Filling filling = Filling::kNo;
-  // The step in which the topic last began to fail back. A CopyNote from an earlier step describes
-  // a log that has since been replaced.
+  // The TopicState::step at which the topic last began to fail back (see Saving). A CopyNote
+  // (links/partition_state.h) from an earlier step describes a log that has since been replaced.
   std::int64_t notes_from = 0;
-  // The topic settings that belong to this cluster, and which a former writer must not adopt when
-  // it fails back. An entry is "KEY", or "KEY=VALUE" for a value that is a broker default.
+  // The topic settings that belong to this cluster. The cluster that wrote the topic before a
+  // promotion must not adopt them when its topic becomes a mirror of this one. An entry is "KEY",
+  // or "KEY=VALUE" for a value that is a broker default.
   std::vector<std::string> own_settings;
-  // The keys of the settings that the topic kept when it got a new source; see keep_settings().
+  // The keys of the settings that the topic kept when it got a new source; see keep_settings() in
+  // links/settings_plan.h.
   std::vector<std::string> kept_settings;
   // The delete.retention.ms of a compacted source. It is set only while the mirror's own setting
   // may differ from it.
   std::optional<std::int64_t> tombstones_ms;
-  // The id of the cluster for which the source, or a topic upstream of it, is fenced. While it is
-  // not empty, the mirror gets no new records.
+  // If the source, or a topic upstream of it, rejects writes because another cluster takes them
+  // over (Fenced), the id of that cluster. While it is not empty, the mirror gets no new records.
   std::string moved_to;
 
   friend bool operator==(const MirrorState&, const MirrorState&) = default;
@@ -306,11 +321,12 @@ struct MirrorState {
 // The part of a topic's state that says which clusters have written it, and how each took over.
 // PromotionHistory::of() builds the history from these fields.
 struct HistoryState {
-  // The id of the current term; empty in the topic's first term.
+  // The id of the current Term (promotion_history.h), the period in which one cluster writes the
+  // topic. It is empty in the topic's first term.
   std::string term;
-  // The id of the previous term; empty if there is none.
+  // The id of the Term before the current one; empty if there is none.
   std::string parent;
-  // The offsets at which the previous term ended; empty if they are unknown.
+  // The offsets at which the Term `parent` ended; empty if they are unknown.
   Offsets ends;
   // The full promotion history, which is stored from moldau.version 3 on.
   std::optional<PromotionHistory> lineage;
@@ -318,11 +334,12 @@ struct HistoryState {
   std::vector<std::string> spared;
   // The fence of the last switchover that `moldau link forget` has ended.
   std::optional<Fence> lifted;
-  // The cluster id of the last mirror that `moldau link forget` has removed from the readers.
+  // The cluster id of the last mirror that `moldau link forget` has removed from
+  // TopicState::readers.
   std::string forgotten;
-  // The id of the term in which the topic last truncated a tail.
+  // The id of the Term in which a failover, a failback or a rejoin last truncated the topic.
   std::string rewound;
-  // The topic's highest leader epoch when it last truncated a tail.
+  // The topic's highest leader epoch when a failover, a failback or a rejoin last truncated it.
   std::optional<std::int64_t> rewound_epoch;
   // The first leader epoch and offsets of each term. The controller stores this text together with
   // the new leader epochs: see epoch_plan.h.
@@ -332,11 +349,12 @@ struct HistoryState {
   std::optional<std::int64_t> aborted;
   // The progress or result of the last promotion's truncation to a cut.
   Trim trim;
-  // The producers whose transactions had committed group offsets at the last promotion's cut, in
-  // the format of wire/committers.h.
+  // The producers whose transactions had committed group offsets as of the last promotion's cut
+  // (cuts/cuts.h), in the format of wire/committers.h.
   std::string committers;
-  // The records that a side topic has to copy, by partition number. After a promotion, the entries
-  // name the transactions that it aborted, so that the former writer can save all their records.
+  // The records that TOPIC.diverged-N has to copy before they are truncated, by partition number.
+  // After a promotion, the entries name the transactions that it aborted, so that the cluster that
+  // wrote the topic before can save all their records.
   Named<Tail> tails;
   // For a restored topic, the ids that it had before, newest first.
   std::vector<base::TopicId> restored_ids;
@@ -344,16 +362,18 @@ struct HistoryState {
   std::vector<base::TopicId> restored_peers;
   // The promotion history that the topic had when it was restored from tiered storage.
   std::optional<PromotionHistory> restored;
-  // For a fork or its mirror, the ids of the topics whose records the fork started with.
+  // For a fork (a topic that was created with another topic's records) or its mirror, the ids of
+  // the topics whose records the fork started with.
   std::vector<base::TopicId> forked_ids;
   // The ids of the topics that had been merged into those in `forked_ids`.
   std::vector<base::TopicId> forked_peers;
-  // For a copy of a fork, the offsets below which the batches were written to the topic that was
-  // forked.
+  // For a copy of a fork (see `forked_ids`), the offsets below which the batches were written to
+  // the topic that was forked.
   Offsets forked_at;
   std::optional<Compacted> compacted;
-  // Between `disputed_from` and `disputed_upto` a writer has lost records, so copies of the topic
-  // may have different records at one offset (disputes.h).
+  // In each partition, the cluster that wrote the topic has lost records between `disputed_from`
+  // and `disputed_upto`, so copies of the topic may have different records at one offset
+  // (disputes.h).
   Offsets disputed_from;
   Offsets disputed_upto;
   RetentionPause pause;
@@ -361,30 +381,38 @@ struct HistoryState {
   friend bool operator==(const HistoryState&, const HistoryState&) = default;
 };
 
-// The part of a topic's state that describes the peers that are merged into it.
+// The part of a topic's state that describes its peers: the topics of other clusters whose records
+// links merge into it.
 struct MergeState {
   Merged merged = Merged::kNo;
-  // The ids of the peers that are forks, and of the topics whose records those forks started with.
+  // The ids of the Peers that are forks (topics created with another topic's records), and of the
+  // topics whose records those forks started with.
   std::vector<base::TopicId> merged_forks;
-  // A peer's first own leader epoch, by the peer's topic id. There is an entry only if both the
-  // peer and this topic are forks, and the peer does not record which topic it was forked from.
+  // The first leader epoch of a Peer's own writes, by the peer's topic id. There is an entry only
+  // if both the peer and this topic are forks (topics created with another topic's records), and
+  // the peer does not record which topic it was forked from.
   Named<std::int64_t> fork_epochs;
   // The peer of each merging link, by the link's name.
   Named<Peer> peers;
   // Below these offsets no region still needs a tombstone, so compaction may remove them.
   Offsets settled;
-  // The records of other regions that the topic had when its current term began.
+  // How far the topic had the records that were merged in from other regions when its current Term
+  // (promotion_history.h) began.
   std::optional<Positions> imported;
-  // The ranges of former writers' logs that the merge reads from their promoted successors, and so
-  // must not import from the former writers.
+  // If a Peer was a mirror until a promotion, its log begins with records that other clusters
+  // wrote. These are the offsets up to which the link reads those records from the peer, and so
+  // must not also import them from the clusters that wrote them.
   std::optional<Positions> claimed;
-  // What the topic already had from each peer's former writers, by the peer's topic id.
+  // For each Peer that was a mirror until a promotion, by its topic id: how far this topic already
+  // had the records that other clusters had written before that promotion.
   Named<Inherited> inherited;
-  // For a peer that has lost records, the offsets up to which it still has the `inherited` records.
-  // A rejoin does not go back below them. The key is the peer's topic id.
+  // For a Peer that has lost records, the offsets up to which it still has the `inherited` records.
+  // When the link continues after that loss (a rejoin), it does not go back below them. The key is
+  // the peer's topic id.
   Named<Offsets> rejoin_floors;
-  // For each peer, by its topic id, the other origins whose batches in this topic have the same
-  // offsets in the peer's log, as the batches of the peer's former writers do.
+  // For each Peer, by its topic id, the other origins (see Positions) whose batches in this topic
+  // have the same offsets in the peer's log. That is so for the clusters that wrote the peer's
+  // records while it was a mirror.
   Named<std::vector<std::string>> shared_origins;
 
   friend bool operator==(const MergeState&, const MergeState&) = default;
@@ -393,8 +421,8 @@ struct MergeState {
 // All link state of one topic. A field that has its default value is not stored.
 struct TopicState {
   Phase phase;
-  // A counter that grows with every change of phase, and with some other changes. A Change applies
-  // only in the step for which it was planned.
+  // A counter that grows with every change of phase, and with some other changes. The controller
+  // applies a Change only if this counter still has the value for which the Change was planned.
   std::int64_t step = 0;
   // The name of the link that mirrors the topic. It stays set after a promotion.
   std::string link;
@@ -410,11 +438,12 @@ struct TopicState {
   // The residency rule of each link's source topic, by the link's name.
   Named<config::Residency> source_rules;
   std::optional<TailOf> tail_of;
-  // For a conflict topic, the name of the merged table whose losing writes it holds.
+  // For a topic that keeps the writes which lost a conflict in a merged, compacted topic, the name
+  // of that merged topic.
   std::string conflicts_of;
 
-  // The keys of the settings that are damaged, or that this phase needs and are missing. Links take
-  // no step for the topic unless the list is empty.
+  // The keys of the settings that are damaged, or that this phase needs and are missing. Links do
+  // not advance the topic's state unless the list is empty.
   std::vector<std::string> unreadable;
 
   [[nodiscard]] config::LinkState kind() const {
@@ -442,13 +471,13 @@ void write_state(Change& change, const config::Values& settings, const TopicStat
                  const TopicState& to);
 // Adds all of `state` to a change that creates the topic.
 void write_first_state(Change& change, const TopicState& state);
-// Makes the controller apply the change only if the topic is still in the step that `settings` has.
+// Makes the controller apply the change only if TopicState::step still has its value in `settings`.
 void expect_step(Change& change, const config::Values& settings);
 // These two return the settings, and the state, that the topic will have once `change` is stored.
 [[nodiscard]] config::Values settings_after(config::Values settings, const Change& change);
 [[nodiscard]] TopicState state_after(config::Values settings, const Change& change);
 // Returns the link settings that a source sends to other clusters' links, with `began` added. The
-// notes that only the local copying needs are left out.
+// settings that only this cluster's own copying needs are left out.
 [[nodiscard]] config::Values state_to_send(const config::Values& settings, const Offsets& began);
 
 // The functions below read single fields without parsing the whole state, for callers that look at
@@ -461,7 +490,8 @@ void expect_step(Change& change, const config::Values& settings);
 [[nodiscard]] std::vector<Peer> peers_of(const config::Values& settings);
 // Returns the topic's retention pause, or std::nullopt if the setting is damaged.
 [[nodiscard]] std::optional<RetentionPause> pause_of(const config::Values& settings);
-// Reports whether the topic has a peer for that link, even if the peer's setting is damaged.
+// Reports whether the link has a Peer, a topic that it merges into this one, even if the Peer's
+// setting is damaged.
 [[nodiscard]] bool has_peer(const config::Values& settings, std::string_view link);
 
 }  // namespace moldau::links

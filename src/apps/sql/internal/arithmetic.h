@@ -11,15 +11,17 @@
 
 namespace moldau::sql::internal {
 
-// The operator that replaces '/' where the query itself rounds the quotient. The number of decimal
-// places is added to this character.
+// The operator code that replaces '/' where the query itself rounds the quotient. The code for
+// rounding to n decimal places is kDivideToRound + n.
 inline constexpr char kDivideToRound = '0';
 inline constexpr int kQuotientPlacesMax = 38;
-// The operator for a CAST to a double, as the first operator of a chain. It ignores its operand.
+// The operator code for a CAST to a double. It comes first in a chain of operators (see
+// Arithmetic::chain()), and ignores its operand.
 inline constexpr char kCastToReal = '!';
-// Flags that are added to the operator '/' where the query means to drop the remainder of an
-// integer division, so that no warning is due. The first always applies. The second applies only if
-// the division makes buckets of milliseconds since 1970.
+// Flags that are added to the operator '/' to suppress the warning that an integer division drops a
+// remainder, where the query means to drop it. kMeansWhole always suppresses the warning.
+// kMeansWholeOfTimes does so only if the dividend looks like milliseconds since 1970 and the
+// divisor is at least 1000, so that the division makes time buckets.
 inline constexpr int kMeansWhole = 1 << 8;
 inline constexpr int kMeansWholeOfTimes = 1 << 9;
 

@@ -10,9 +10,9 @@
 
 namespace moldau::sql::internal {
 
-// The SQLite errors that one query's text causes, whatever the record holds; include() tests an
-// error message. SQLite finds such mistakes only when it runs the function, which a CASE may do for
-// few records.
+// The SQLite errors that one query's text causes, whatever the record holds. include() tests
+// whether an error message is one of them. SQLite finds such a mistake only when it runs the SQL
+// function that has it, and inside a CASE that may happen for only a few records.
 class OwnErrors {
  public:
   OwnErrors() = default;

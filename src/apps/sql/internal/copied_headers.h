@@ -1,6 +1,6 @@
-// Finds the schema header of a key or value that a continuous query only copies. SQLite passes on
-// nothing but the bytes, so they are compared with the keys and values that the tables gave to
-// SQLite for the current input record.
+// When a continuous query copies a key or value unchanged to its output, this finds the record
+// header that names its schema. SQLite passes on nothing but the bytes, so they are compared with
+// the keys and values that SQLite has read from the topics for the current input record.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,5 @@
-// What SQL makes of a written number: its scale, its sort key and its double. Pure.
+// Derives from a number's decimal text what SQL needs: its scale (the number of decimal places),
+// its sort key and its double. Pure.
 #pragma once
 
 #include <algorithm>
@@ -22,7 +23,8 @@ inline constexpr int kScaleMax = 38;
 [[nodiscard]] inline int scale_of(std::string_view number) {
   return static_cast<int>(std::clamp<std::int64_t>(base::places_of(number), 0, kScaleMax));
 }
-// Returns the nearest double that compares with every integer below 2^52 as the number does.
+// Converts the number to the nearest double that compares with every integer below 2^52 as the
+// number itself does. So a number with a fraction is never rounded onto such an integer.
 [[nodiscard]] double beside_integers(const Digits& number);
 // Appends bytes that sort as the numbers do. The first byte is below 4.
 void append_sort_key(std::string& out, const Digits& number);

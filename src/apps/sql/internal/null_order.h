@@ -1,5 +1,6 @@
-// SQLite sorts NULL before all values, and DuckDB and PostgreSQL behind them. A sort that does not
-// say which it wants gets a warning once it meets a NULL.
+// Warns of sorts in which the place of NULL may surprise. SQLite sorts NULL before all values, and
+// DuckDB and PostgreSQL after them. A sort that does not say which it wants gets a warning once it
+// meets a NULL.
 #pragma once
 
 #include <string>

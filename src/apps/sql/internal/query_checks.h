@@ -1,5 +1,6 @@
-// The checks that need only the syntax tree of a query: where SQLite reads it otherwise than its
-// author may think, or picks a row where other databases refuse the query. Pure.
+// The checks that need only the syntax tree of a query. They find the places where SQLite reads the
+// query differently than its author may expect, or picks one of several rows where other databases
+// reject the query. Pure.
 #pragma once
 
 #include <string>
@@ -12,9 +13,9 @@ namespace moldau::sql::internal {
 // Returns the warnings about a query. `all_latest` says that each table that a subquery may read
 // has only one row for each key.
 [[nodiscard]] std::vector<std::string> warnings_about(const syntax::Tree& tree, bool all_latest);
-// Fails for a query in which another operator binds before ->> and so spoils the JSON document.
-// Where that operator may be meant to build the document, the result is the advice to show if the
-// document turns out not to be JSON.
+// Fails if, by SQL's precedence, another operator is applied before ->> and so spoils the JSON
+// document on its left. If that operator may be meant to build the document, it instead returns the
+// advice to show in case the document turns out not to be JSON.
 [[nodiscard]] Result<std::string> check_precedence(const syntax::Tree& tree);
 
 }  // namespace moldau::sql::internal

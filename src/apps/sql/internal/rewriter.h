@@ -1,6 +1,6 @@
-// The walk over a syntax tree behind rewrite.h. It resolves names as SQLite does, to learn what
-// each column holds, and spells them so that SQLite has no choice: each column of a result gets a
-// name of its own, and *, USING and named windows are written out.
+// Implements rewrite.h by walking a query's syntax tree. It resolves names as SQLite does, to learn
+// what each column holds, and writes the new query so that no name is ambiguous: each column of a
+// result gets a name of its own, and *, USING and named windows are written out.
 #pragma once
 
 #include <optional>
@@ -60,9 +60,11 @@ class Rewriter {
     const Expr* written = nullptr;  // the original expression; null for a column of * or of VALUES
     std::string label;              // its name in the new query
     bool aliased = false;           // the column has an alias, or comes from a *
-    // The new query refers to it by label or number, so its SQL must come from stored().
+    // True if the new query refers to this column by its label or number. The column's SQL must
+    // then come from stored().
     bool named = false;
-    bool watched = false;  // ORDER BY sorts by its number and does not say where NULL goes
+    // True if ORDER BY names this column by its number and does not say where NULL goes.
+    bool watched = false;
   };
   struct Core {
     const syntax::Core* written = nullptr;
@@ -112,12 +114,13 @@ class Rewriter {
   // Returns the keyword `word` and the rewritten expression, or an empty string if `expr` is null.
   [[nodiscard]] Result<std::string> clause(std::string_view word, const Expr* expr);
   [[nodiscard]] std::string new_label() { return "moldau_" + std::to_string(++labels_); }
-  // column_for() describes a column that can hold each of these terms. stored() returns the SQL of
-  // a term in the form in which that column holds it.
+  // column_for() returns a Term that describes a result column which can hold the value of any of
+  // `terms`. stored() returns the SQL of `term` in the form in which `column` holds its values.
   [[nodiscard]] static Term column_for(std::span<const Term> terms, bool in_box = false);
   [[nodiscard]] static std::string stored(const Term& term, const Term& column);
-  // Like column_for(), for a column that may be compared. It changes the terms so that they report
-  // their values to the column's entry in Comparisons.
+  // Like column_for(), for a column that the query may compare. It changes the terms so that they
+  // report their values to the column's entry in Comparisons (comparisons.h), which warns of
+  // comparisons between mismatched kinds of values.
   [[nodiscard]] Term watched_column(std::span<Term> terms, bool in_box = false);
   // Returns the result columns of a SELECT, or of a compound of several. `watch` is false if only
   // the user reads the columns, and nothing compares them.

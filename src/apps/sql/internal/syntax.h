@@ -30,7 +30,8 @@ struct Ordering {
 };
 
 struct Window {
-  std::string base;  // the name of the window that this one is, or adds to
+  // The name of the window that this one refers to or extends.
+  std::string base;
   std::vector<const Expr*> partition;
   std::vector<Ordering> order;
   std::vector<Token> frame;
@@ -47,7 +48,9 @@ struct Expr {
     kBracket,  // with several operands it is a row
     kSubquery,
     kExists,
-    kCase,  // the operands are in the order of the text; `word` is "of" if the first is compared
+    // The operands are in the order of the text. `word` is "of" for CASE x WHEN ..., where the
+    // first operand is x.
+    kCase,
     kCast,  // `word` is the type, and the further operands are its sizes
     kCall,
     // In the query's text, the kinds from here on begin with their first operand.

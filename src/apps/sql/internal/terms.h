@@ -19,7 +19,7 @@ struct Term {
   enum class Holds : std::uint8_t {
     kInteger,
     kBytes,  // a key, a value or other text that equals only the same bytes
-    kPlain,  // any value of SQLite's own
+    kPlain,  // any value of a type that SQLite itself has
     kTyped,
   };
   // The type affinity that SQLite would give the original expression. A function's result has none.
@@ -42,23 +42,24 @@ struct Term {
   };
 
   Holds holds = Holds::kPlain;
-  // The SQL of the expression. If `maker` is set, this holds only the arguments of that function,
-  // without the first one, which is the form.
+  // The SQL of the expression. If `maker` is set, this holds only the arguments of the SQL function
+  // `maker`, without the first one, which says in which Form (typed.h) the result is wanted.
   std::string sql;
-  // The SQL function that makes the value; empty if `sql` is the loose value itself.
+  // The name of the SQL function that computes the value. It is empty if `sql` itself gives the
+  // value, in Form::kLoose (typed.h).
   std::string_view maker;
   // Replaces `sql` if the term has a division and the query rounds the result.
   std::string to_round;
   int chained = 0;          // the number of operators in `sql`, if `maker` does arithmetic
-  bool boxed = false;       // the loose value has Form::kBoxed
-  bool small = false;       // a literal: NULL, a truth, or an integer below 2^52
-  bool quoted = false;      // a literal: text or a blob
+  bool boxed = false;       // `sql` gives the value in Form::kBoxed (typed.h)
+  bool small = false;       // the term is a literal NULL, boolean, or integer below 2^52
+  bool quoted = false;      // the term is a text or blob literal
   bool canonical = false;   // equal values have equal bytes, which sort as the values do
   bool cuts = false;        // the term is a call that warns if it drops the fraction of a second
-  bool whole_time = false;  // a time without the fraction of a second
+  bool whole_time = false;  // the term is a time that has no fraction of a second
   Affinity affinity = Affinity::kNone;
   std::string collation;  // the collation that the query names, or empty
-  // COLLATE stands in this expression, and not in a subquery that it comes from.
+  // True if COLLATE is written in this expression itself, and not in a subquery that it comes from.
   bool collates = false;
   std::string name;  // the column's name, if the term is a bare column
   // The next fields serve Comparisons, which watches the values that a query compares.
@@ -92,13 +93,14 @@ struct Term {
   [[nodiscard]] std::string inexact(std::string_view operation) const;
   [[nodiscard]] std::string ordered() const;
   [[nodiscard]] std::string grouped() const;
-  // These two return SQL for the value itself, for SQLite to compare: in a box, or under the
-  // collation that the query names.
+  // These two return SQL for the value itself, for SQLite to compare. in_box() gives it in
+  // Form::kBoxed (typed.h) with kBoxCollation, and collated() with the collation that the query
+  // names.
   [[nodiscard]] std::string in_box() const;
   [[nodiscard]] std::string collated() const;
   [[nodiscard]] Term bracketed() const;
-  // Returns the term without the warning of `cuts`, for a use in which the fraction of a second
-  // does not matter.
+  // Returns the term without the warning that it drops the fraction of a second (see `cuts`), for a
+  // use in which that fraction does not matter.
   [[nodiscard]] Term cut_as_meant() const;
   // If the term's last operator is /, returns the term without the warning that this division drops
   // a remainder. Any other term is returned unchanged.
@@ -113,7 +115,8 @@ struct Term {
 void append_listed(std::string& list, std::string_view element);
 
 // --- Comparisons ---------------------------------------------------------------------------------
-// Each of these adds what it compares to the Comparisons.
+// Each of these registers the terms that it compares in `comparisons` (comparisons.h), which warns
+// if the two sides hold mismatched kinds of values.
 
 enum class Asked : std::uint8_t { kEquality, kOrder, kDifference };
 // The SQL of two operands, in a form in which SQLite's own comparison gives the right result.

@@ -12,7 +12,8 @@
 
 namespace moldau::sql::internal {
 
-// The first byte of a box. Valid UTF-8 never has it. Other text that begins with it is boxed too.
+// The first byte of a "box", the text that encodes a value of a type that SQLite lacks. Valid UTF-8
+// never has this byte. Ordinary text that begins with it is put in a box too.
 inline constexpr char kBoxMark = '\xff';
 // The collation that compares values of Form::kBoxed by their sort keys.
 inline constexpr std::string_view kBoxCollation = "moldau_boxed";
@@ -26,7 +27,8 @@ enum class Kind : char {
   kText = 't',
   kInteger = 'i',  // a 64-bit integer
   kDecimal = 'd',  // an exact decimal, or an integer beyond 64 bits
-  // A decimal that derives from no record's decimal, like 1.0 * count(*); it may be rounded.
+  // A decimal that is not computed from a decimal in a record, like 1.0 * count(*). It may be
+  // rounded.
   kFraction = 'f',
   kReal = 'r',  // a double, which has been rounded
   kBoolean = 'b',
@@ -35,15 +37,16 @@ enum class Kind : char {
 };
 
 enum class Form : std::uint8_t {
-  // The next three forms may be boxes, and are read with Typed::unboxed().
-  kLoose,    // in a box only if SQLite has no such type
-  kBoxed,    // each number in a box, since a collation sees only text
-  kNumeric,  // as kLoose, and text that is a number as that number
+  // A value in one of the next three forms may be a "box" (see kBoxMark), and is read with
+  // Typed::unboxed().
+  kLoose,    // a box only if SQLite lacks the value's type
+  kBoxed,    // every number is a box, since a collation sees only text
+  kNumeric,  // like kLoose, but text that spells a number becomes that number
   // The remaining forms are ordinary SQLite values.
-  kSortKey,  // equal and ordered as the values are
-  kPlain,    // right for typeof(), and for comparing with an integer below 2^52
+  kSortKey,  // a key that compares and sorts as the value does
+  kPlain,    // exact enough for typeof(), and for comparing with an integer below 2^52
   kTruth,    // a condition; it warns of text that is no number
-  kText,     // a decimal as its digits; it warns of true and false
+  kText,     // text, with a decimal as its digits; it warns of true and false
   kJson,     // an argument of json_object()
   // The remaining forms warn of a value that they cannot represent exactly.
   kBesideInteger,
@@ -81,7 +84,8 @@ struct Typed {
 // SQL function that returns a typed value.
 struct Use {
   Form form;
-  std::size_t seen;  // the entry of Comparisons that notes the value; 0 for none
+  // The entry of Comparisons (comparisons.h) to which the value is reported, or 0 for none.
+  std::size_t seen;
 
   Use(Form wanted, std::size_t entry = 0) : form(wanted), seen(entry) {}
   [[nodiscard]] std::size_t code() const { return seen << 8 | static_cast<std::size_t>(form); }

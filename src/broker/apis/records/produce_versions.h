@@ -1,5 +1,6 @@
-// The versions of Produce that both leaders and the gateway treat specially: the first that names
-// topics by id, and the first whose response can name the current leader.
+// The versions of Produce that both partition leaders and the gateway (which relays requests to
+// other brokers) treat specially: the first that names topics by id, and the first whose response
+// can name the current leader.
 #pragma once
 
 #include <cstdint>

@@ -12,8 +12,9 @@
 
 namespace moldau::broker {
 
-// Charges a fetch for its whole session: see charge_session(). Idle partitions count too, since
-// they may get records while the fetch waits.
+// Counts the memory for serving all partitions of the fetch session against the request budget: see
+// charge_session() in apis/api.h. Idle partitions count too, since they may get records while the
+// fetch waits.
 [[nodiscard]] inline std::optional<Answer> charge_fetch_session(ApiContext& shard,
                                                                 const Request& request,
                                                                 std::int32_t session_id) {

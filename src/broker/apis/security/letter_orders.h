@@ -21,9 +21,10 @@ template <class AlterRequest>
 void sign_letter_orders(const BrokerServices& broker, const metadata::Image& image,
                         const RequestContext& context, AlterRequest& request);
 
-// Returns why one of the authors may not get dead letters from the topic `source`, as a sentence
-// fragment, or an empty string if all may. `copies` says that the letters include the records,
-// which needs Read on the topic and not only Describe.
+// Checks the `authors`, the principals who have set a share group's dead-letter settings. Returns
+// why one of them may not get dead letters from the topic `source`, as a sentence fragment, or an
+// empty string if all may. `copies` says that the dead letters include the original records, which
+// needs Read on the topic and not only Describe.
 [[nodiscard]] std::string letter_order_refusal(const ApiContext& shard,
                                                const config::Values& authors,
                                                const base::TopicName& source, bool copies);

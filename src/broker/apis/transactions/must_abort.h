@@ -1,5 +1,6 @@
-// Translates txn::kMustAbort, which says that a promotion has cost a producer its transaction, into
-// an error code that the client handles. Any loop.
+// Translates txn::kMustAbort into an error code that the client handles. kMustAbort says that a
+// producer has to abort its transaction because a topic has moved between clusters, in a switchover
+// or a failover. Any loop.
 #pragma once
 
 #include "server/request_context.h"

@@ -1,8 +1,8 @@
-// A transactional job that is not a group member may fetch its group's offsets for a mirror topic,
-// and the cluster link may replace those copied offsets afterwards. No rebalance informs the job of
-// that, so its transaction has to fail. CopyReaders tracks which copied offsets were fetched. This
-// is soft state: a new coordinator does not know who fetched the offsets of a topic that existed
-// before it took over, which costs a job one abort. One loop.
+// A transactional job that is not a group member may fetch its group's offsets for a mirror topic.
+// A cluster link copies those offsets from another cluster, and may replace them after the fetch.
+// No rebalance informs the job of that, so its transaction has to fail. CopyReaders tracks which
+// copied offsets were fetched, in memory only. So a new coordinator does not know who fetched the
+// offsets of a topic that existed before it took over, which costs a job one abort. One loop.
 #pragma once
 
 #include <cstddef>
@@ -30,8 +30,8 @@ class CopyReaders {
   // Records an OffsetFetch that requires stable offsets. A request that does not name its
   // partitions is ignored, because it cannot be a consumer's.
   void fetched(const Shard& shard, const OffsetFetchRequestGroup& request);
-  // Returns false if the commit must be rejected, because the job may have started from other
-  // offsets than the copied ones that it would replace.
+  // Returns false if the commit must be rejected. That is so if it would replace offsets that a
+  // cluster link has copied, and the committing job may have started from different offsets.
   [[nodiscard]] bool admit(const Shard& shard, const wire::TxnOffsetCommitRequest& request);
   // Notes that the producer's transaction was aborted. Until then admit() keeps rejecting a
   // producer that it has rejected once, since the error response may get lost.
@@ -46,7 +46,8 @@ class CopyReaders {
     std::optional<base::Offset> served;  // the offset that the last fetch got
     bool differed = false;  // an earlier fetch got another offset, and that may have been the job's
     std::optional<Refusal> refusal;
-    // The copied offset at the last rejection whose transaction has ended.
+    // The offset that the cluster link had copied when admit() last rejected a transaction that has
+    // since ended.
     std::optional<base::Offset> aborted_at;
   };
 
@@ -62,8 +63,9 @@ class CopyReaders {
   // The set of the groups and partitions given to doubt(), with one bit for each hash value. A
   // collision costs an abort. The vector is empty while no bit is set.
   std::vector<bool> doubted_;
-  // What was fetched, by group and partition. It has at most twice as many entries as there were
-  // copied offsets at the last sweep of stale entries, plus one.
+  // Which offsets clients have fetched, by group and partition. It has at most twice as many
+  // entries as there were offsets copied by a cluster link at the last sweep of stale entries, plus
+  // one.
   std::map<base::GroupId, std::map<base::TopicPartition, Reading>> readings_;
   std::size_t room_ = 0;  // how many more uses of `readings_` may come before the next sweep
   bool has_refusals_ = false;
