@@ -36,8 +36,8 @@ class ClockKeeper {
   // Reports the clock again at once, because there may be a new active controller that has not
   // heard from this node yet.
   void controller_changed();
-  // Waits until the controller has said which time to use for timestamps. An older controller may
-  // never do so, so the wait ends after kClockVerdictPatience.
+  // Waits until the active controller has said which time this node must use for timestamps. A
+  // controller of an older release may never do so, so the wait ends after kClockVerdictPatience.
   rt::Task<> wait_for_stamp_time(rt::StopToken token);
 
   [[nodiscard]] std::string trouble() const { return standing_.trouble(loop().read_clocks()); }
@@ -49,8 +49,8 @@ class ClockKeeper {
 
  private:
   [[nodiscard]] rt::Loop& loop() const { return *loops_.front(); }
-  // Sends one clock report. Returns false if the time is still undecided, so that an early retry
-  // may help.
+  // Sends one clock report to the active controller. Returns false if the report got no response or
+  // the time is still undecided, so that an early retry may help.
   rt::Task<bool> ask(Parts parts, rt::StopToken token);
   void publish();
 

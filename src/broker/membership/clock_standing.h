@@ -40,7 +40,8 @@ class ClockStanding {
 
  private:
   rt::ClusterTime time_ = rt::ClusterTime::unknown();
-  // When the first of the current run of verdicts without a majority arrived.
+  // The arrival time of the first in the current series of controller responses which say that no
+  // majority of the nodes agrees on the time. Unset outside such a series.
   std::optional<base::Instant> unknown_since_;
   std::int64_t ticket_ = -1;
 };

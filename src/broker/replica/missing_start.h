@@ -1,5 +1,6 @@
-// A tagged field of our own in a partition of the Fetch response to a follower: the leader's log
-// starts late because files are missing, and nobody has given their records up. Pure; any loop.
+// MissingStart is the range of offsets before a leader's log start whose segment files are missing,
+// although neither retention nor DeleteRecords has deleted their records. The leader sends it to
+// followers in a Moldau-specific tagged field of a partition in the Fetch response. Pure; any loop.
 #pragma once
 
 #include "base/ids.h"
@@ -16,7 +17,7 @@ struct MissingStart {
 };
 
 [[nodiscard]] wire::UnknownTag missing_start_tag(const MissingStart& missing);
-// Empty when the field is absent or malformed.
+// Returns the range in the tagged fields, or an empty range if the field is absent or malformed.
 [[nodiscard]] MissingStart missing_start_in(const wire::UnknownTags& tags);
 
 }  // namespace moldau::replica

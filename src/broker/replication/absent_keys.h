@@ -1,6 +1,7 @@
-// AbsentKeys collects the keys of this replica's records that another replica's log lacks.
-// Compaction explains such a record only if the other log has a later one with its key, or if its
-// transaction was aborted. Pure; compressed batches belong on rt::Work.
+// AbsentKeys checks whether compaction explains why another replica's log lacks records that this
+// replica has. It collects the keys of those records. A record counts as explained only if the
+// other log has a later one with its key, or if its transaction was aborted. Pure; calls with
+// compressed batches should run on a worker thread (rt::Work).
 #pragma once
 
 #include <cstddef>
@@ -16,8 +17,9 @@ namespace moldau::broker {
 
 class AbsentKeys {
  public:
-  // Adds a batch of this log. Call it in offset order, for the batches that the other log lacks and
-  // for all transaction markers. Tombstones below `purged_upto` need no explanation.
+  // Adds the keys of a batch of this replica. Call it in offset order, for the batches that the
+  // other log lacks and for all transaction markers. Tombstones below `purged_upto` need no
+  // explanation, because compaction may have removed them for their age.
   void add(const record::BatchView& own, base::Offset purged_upto);
   // Removes the keys that a batch of the other log explains. Call it in offset order, for that
   // log's transaction markers and for the batches that its compaction has passed.
@@ -38,7 +40,8 @@ class AbsentKeys {
 
   // The keys of each open transaction, by producer. kNoProducerId has those of all other records.
   std::map<base::ProducerId, Offsets> keys_;
-  // A bit for each hash that was added. It spares most lookups, which miss the CPU's caches.
+  // A filter with a bit set for each key hash that was added. Most keys of the other log fail it,
+  // which saves their lookups in `keys_`; those are slow because they miss the CPU's caches.
   std::vector<bool> filter_;
   record::CodecContexts contexts_;
 };

@@ -1,7 +1,8 @@
-// A follower tells its leader where in a disk block its log ends. The leader pads the response so
-// that large records begin at the same place of a block of the frame, and the follower's disk then
-// takes them from that frame without a copy (docs/internals/decisions/0006-past-the-page-cache.md).
-// A place that is wrong or ignored costs only that copy. Pure; any loop.
+// Aligns the records in a Fetch response so that a follower can write them to disk without copying
+// them (docs/internals/decisions/0006-past-the-page-cache.md). The follower sends its "place": the
+// byte position of its log's end within a disk block. The leader pads the response so that large
+// records begin at the same position within a block of the response frame. If the place is wrong or
+// ignored, the only cost is a copy in memory. Pure; any loop.
 #pragma once
 
 #include <cstddef>
@@ -15,7 +16,9 @@
 namespace moldau::broker {
 
 inline constexpr std::size_t kPlacedBlockBytes = 4096;
-// Smaller batches are copied anyway, and so are fewer records, which go through the journal.
+// The smallest batch that is aligned, and the smallest size of a partition's records in a response
+// for which that is done. Smaller batches are copied in memory anyway. So are smaller amounts of
+// records, which are written through the journal that the partitions share for small appends.
 inline constexpr std::size_t kPlacedBatchBytesMin = std::size_t{64} << 10;
 inline constexpr std::size_t kPlacedRecordBytesMin = std::size_t{96} << 10;
 
@@ -28,7 +31,9 @@ struct PlacedRecords {
   std::uint16_t place = 0;
 };
 
-// `placed` is in the order of the response. The frame counts from behind its size.
+// Pads `response` so that the records of each partition in `placed` begin at their `place` within a
+// block. `placed` must be in the order of the response. Positions in the frame are counted from the
+// byte after its size field.
 void align_records(wire::FetchResponse& response, std::int16_t version,
                    std::span<const PlacedRecords> placed);
 

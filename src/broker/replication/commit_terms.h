@@ -12,9 +12,9 @@
 
 namespace moldau::broker {
 
-// Reports whether the image has a later leader epoch. The leader must then not take
-// min.insync.replicas from the image: if that was lowered for the successor, the old ISR would
-// commit records that the successor lacks.
+// Reports whether `image` has a later leader epoch for the partition than `epoch`. The leader of
+// `epoch` must then not take min.insync.replicas from the image: if that was lowered for the next
+// leader, the old ISR would commit records that the next leader lacks.
 [[nodiscard]] inline bool epoch_has_ended(const metadata::Image& image,
                                           const base::TopicIdPartition& id,
                                           base::LeaderEpoch epoch) {
@@ -22,8 +22,9 @@ namespace moldau::broker {
   return newest != nullptr && newest->leader_epoch > epoch;
 }
 
-// Returns the replicas' racks, or none if the minimum has no rule for racks. A member that has
-// since left the ISR adds no rack, because it may have returned in another one.
+// Returns the rack of each replica, or an empty list if `minimum` does not require several racks or
+// regions for a commit. A replica that is in the ISR of `registration` but no longer in that of
+// `image` is left out, because its broker may have returned in another rack.
 [[nodiscard]] inline std::vector<replica::BrokerRack> racks_for_commits(
     const metadata::Image& image, const base::TopicIdPartition& id,
     const metadata::Partition& registration, const metadata::Minimum& minimum) {

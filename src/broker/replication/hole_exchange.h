@@ -1,6 +1,7 @@
-// How a replica asks another one for the records of a hole (storage/holes.h), whatever their roles,
-// and what it may take of the response. Both travel in a tagged field of a Fetch without
-// partitions, which Kafka and older releases pass over. Pure; any loop.
+// The request by which a replica asks another one, leader or follower, for the records of a hole: a
+// range of offsets that its log has lost through damage (storage/holes.h). This header also has the
+// response, and the rules for which of its batches may be used. Both messages travel in a tagged
+// field of a Fetch without partitions, which Kafka and older releases ignore. Pure; any loop.
 #pragma once
 
 #include <cstdint>
@@ -19,19 +20,24 @@ namespace moldau::broker {
 struct HoleRequest {
   base::TopicIdPartition partition;
   base::Offset from{0};
-  base::LeaderEpoch epoch{-1};  // of the asking log at the hole's end
+  // The leader epoch that the requester's log has at the end of the hole.
+  base::LeaderEpoch epoch{-1};
 };
 
 struct HoleResponse {
-  bool ready = false;  // otherwise the rest says nothing
-  bool whole = false;  // the log knows of no lost record; older releases never say so
-  bool leads = false;  // and has not lost records since its election
+  // False if the replica cannot read its log now. The other fields are then meaningless.
+  bool ready = false;
+  // True if the responder's log knows of no lost record. Older releases never set it.
+  bool whole = false;
+  // True if the responder is the leader, and has not lost records since its election.
+  bool leads = false;
   logstate::EpochEndOffset epoch_end;  // for the request's epoch
   wire::LogEnd end;
   base::Offset log_start{0};
   base::Offset compacted_upto{0};
   base::Offset purged_upto{0};
-  base::SharedBytes batches;  // from the request's offset on; none: the log has no more
+  // The batches from the requested offset on. Empty if the log has no more.
+  base::SharedBytes batches;
 };
 
 [[nodiscard]] wire::UnknownTag hole_tag(const HoleRequest& request);
@@ -39,19 +45,24 @@ struct HoleResponse {
 [[nodiscard]] std::optional<HoleRequest> hole_request_in(const wire::UnknownTags& tags);
 [[nodiscard]] std::optional<HoleResponse> hole_response_in(const wire::UnknownTags& tags);
 
-// The asking log.
+// What plan_hole() needs to know about the log of the replica that has sent the request.
 struct HoleFacts {
   storage::Hole hole;
-  base::Offset from{0};         // of the request
-  base::Offset agreed_upto{0};  // both logs have the same history below
+  // The offset from which records were requested.
+  base::Offset from{0};
+  // Below this offset, the leader epochs show that both logs have the same history.
+  base::Offset agreed_upto{0};
   base::Offset purged_upto{0};
 };
 
 enum class HoleVerdict : std::uint8_t {
   kAskOn,
-  kDone,       // the other log has nothing more for this hole
-  kUncovered,  // it ends before the hole does, or has another history there
-  kPurged,     // a mix of the two logs could bring back a deleted key, or reopen a transaction
+  kDone,  // the other log has nothing more for this hole
+  // The other log ends before the hole does, or has diverged from this one there.
+  kUncovered,
+  // Compaction has removed old tombstones or transaction markers from one of the logs, so mixing
+  // the two could bring back a deleted key, or reopen a transaction.
+  kPurged,
 };
 
 struct HolePlan {
@@ -62,8 +73,9 @@ struct HolePlan {
 
 [[nodiscard]] HolePlan plan_hole(const HoleFacts& facts, const HoleResponse& response);
 
-// A leader's placeholder may begin below the follower's end. The follower keeps the records that it
-// has there, and takes the placeholder only for the rest.
+// Shortens `first`, the first fetched batch, to begin at `log_end` if it is a placeholder that
+// begins below that offset and ends above it. A placeholder is a control batch that stands for
+// records that the leader has lost. The follower thus keeps the records that it has in that range.
 void clip_placeholder(record::StoredBatch& first, base::Offset log_end);
 
 }  // namespace moldau::broker

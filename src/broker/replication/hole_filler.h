@@ -20,8 +20,8 @@ namespace moldau::broker {
 class Partition;
 class ReplicaManager;
 
-// How many bytes are fetched before a segment is rewritten with them. Only one partition of a loop
-// holds so much at a time.
+// The number of bytes of lost records that are fetched before a segment is rewritten with them.
+// Only one partition of a loop holds that much memory at a time.
 inline constexpr std::size_t kPatchBytesMax = std::size_t{64} << 20;
 
 struct FillOutcome {
@@ -34,7 +34,8 @@ struct FillOutcome {
   Kind kind = Kind::kAsked;
   bool found = false;  // The other replica has records that this one lacked.
   bool leads = true;   // The other replica was the leader in each of its responses.
-  // The other replica may have further such records: its log is longer, or they did not fit in.
+  // The other replica may have more records that this one lacks: its log is longer, or some of its
+  // batches could not be inserted into this log.
   bool has_more = false;
   // The offset to which this log must be truncated in order to get all that the other replica has.
   std::optional<base::Offset> copy_from;
@@ -57,7 +58,8 @@ class HoleFiller {
   [[nodiscard]] rt::Task<std::optional<HoleResponse>> ask(base::Offset from, base::Offset upto);
   // Returns the offset up to which the leader epochs prove that both logs agree.
   [[nodiscard]] base::Offset agreed_upto(const HoleResponse& response) const;
-  // These two return false when the run has to end.
+  // ask_for() fetches the records of one hole, and write_patches() writes the fetched records into
+  // the log. Both return false if run() must not go on to further holes.
   [[nodiscard]] rt::Task<bool> ask_for(storage::Hole hole);
   [[nodiscard]] rt::Task<bool> write_patches();
   // Lowers FillOutcome::copy_from to the offset.
@@ -72,7 +74,9 @@ class HoleFiller {
   std::vector<storage::Patch> patches_;
   std::size_t patch_bytes_ = 0;
   base::Offset compacted_upto_{0};
-  bool has_turn_ = false;  // This filler holds ReplicaManager::filling_turn().
+  // True while this filler holds ReplicaManager::filling_turn(), which lets only one filler of a
+  // loop buffer many records.
+  bool has_turn_ = false;
 };
 
 // Sends one request for lost records to another broker. The error is kNoResponse or kUnsupported.

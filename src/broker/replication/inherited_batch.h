@@ -1,7 +1,8 @@
-// An inherited batch is one that the log got before a mirror's promotion or a restore. Its producer
-// may use the same sequence numbers again, because its client may have forgotten the topic when
-// that got another id. Only the records distinguish such a batch from a retry, whose timestamps and
-// compression may differ. Used on the log's loop.
+// Decides whether a produced batch is a retry of an inherited batch: one that the log got before a
+// mirror topic was made writable (promoted), or before a restore. The producer may use the same
+// sequence numbers again for new records, because its client may have dropped its state for the
+// topic when the topic id changed. Only the records distinguish such a new batch from a retry,
+// since a retry's timestamps and compression may differ too. Used on the log's loop.
 #pragma once
 
 #include <cstdint>
@@ -15,10 +16,13 @@
 namespace moldau::broker {
 
 enum class SequenceVerdict : std::uint8_t {
-  kNone,        // the producer state decides
-  kBeginsAnew,  // the batch has other records, and sequence 0
-  kConflict,    // the batch may be neither appended nor acknowledged
-  kUnread,      // the stored batch cannot be read now, so the producer has to ask again
+  // The ordinary sequence check against the log's producer state decides.
+  kNone,
+  // The batch has sequence 0 and other records than the stored one, so the producer has started its
+  // sequence again. The batch is appended without the sequence check.
+  kBeginsAnew,
+  kConflict,  // the batch may be neither appended nor acknowledged
+  kUnread,    // the stored batch cannot be read now, so the producer has to ask again
 };
 
 // Returns the producer's stored batch that begins with the same sequence number as `header`, if

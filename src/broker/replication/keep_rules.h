@@ -19,12 +19,15 @@ struct KeepFacts {
   base::Offset log_end{0};
   base::Offset high_watermark{0};
   bool has_unshared = false;  // the log has records that it has never sent to a follower
-  bool half_seeded = false;   // a start of the log from tiered storage was interrupted
+  // An attempt to restart the log from tiered storage (RemoteLog::begin_at()) was interrupted.
+  bool half_seeded = false;
 
   bool unclean_leader = false;              // the leader comes from an unclean election
   replica::MissingStart missing_on_leader;  // offsets whose files the leader has lost
-  bool is_copy = false;                     // a source cluster has the records too,
-  base::Offset copied_from{0};              // but perhaps not those below this offset
+  // The log is a copy of one in a cluster link's source cluster, which has the records too.
+  bool is_copy = false;
+  // The source cluster's log may lack the records below this offset.
+  base::Offset copied_from{0};
 };
 
 [[nodiscard]] inline storage::Keep what_to_keep(const KeepFacts& facts) {

@@ -1,7 +1,8 @@
 // LogClaims protects a partition from a leader whose disk is an older copy, as after a restore from
-// a snapshot. A follower sends a claim: a summary of its log (replica/log_claim.h). A leader that
-// lacks committed records of the claim gives up its role, and one that has missed a deletion
-// repeats it. Used on the partition's loop only.
+// a snapshot. A follower sends a claim: a summary of its log (replica/log_claim.h). If the claim
+// shows committed records that the leader lacks, the leader gives up its role. If it shows that old
+// records were deleted which the leader still has, the leader deletes them too. Used on the
+// partition's loop only.
 #pragma once
 
 #include <optional>
@@ -18,9 +19,12 @@ class LogClaims : private PartitionPart {
  public:
   using PartitionPart::PartitionPart;
 
-  // Returns this follower's claim, or nothing when its log proves nothing.
+  // Returns the summary of its log that this follower sends to the leader. Returns nullopt if the
+  // log has lost records, ends at offset 0, or has records but no leader epoch for them.
   [[nodiscard]] std::optional<replica::LogClaim> claim() const;
-  // Corrects the outcome of PartitionLeader::check_fetch() by the follower's claim.
+  // Adjusts `outcome`, the result of PartitionLeader::check_fetch(), for the follower's claim. If
+  // the follower must keep records that this leader lacks, the outcome becomes
+  // LEADER_NOT_AVAILABLE, so that the follower fetches again instead of truncating.
   void weigh_claim(const replica::FetchPosition& position, const replica::LogClaim& claim,
                    ReadOutcome& outcome);
   // Returns a consumer's response to OffsetForLeaderEpoch. Call Partition::check_read() first.
@@ -29,23 +33,28 @@ class LogClaims : private PartitionPart {
   // Reports whether an operator or a setting asked for the unclean election of this replica. It
   // must be called with each registration, because the result depends on the earlier ones.
   [[nodiscard]] bool is_elected_on_request(const metadata::Partition& registration);
-  // Informs the core where the log's unshared records begin: those that the leader neither sends
-  // nor commits while it may be an older copy.
+  // Passes storage::Log::unshared_from() on to the replica's state machine. That is where the
+  // unshared records begin: those that the leader neither sends to followers nor commits while its
+  // disk may be an older copy.
   void sync_unshared();
-  // Starts a task if unshared records have to be released, or a missed deletion to be repeated.
+  // Starts a task if the unshared records (see sync_unshared()) are due to be replicated, or if
+  // this leader has to delete old records that a follower's claim shows as deleted.
   void resolve_if_due();
-  // To be called when the replica does not lead.
+  // Forgets which records the followers have reported as deleted. Call it when the replica does not
+  // lead.
   void forget_missed_deletion() { deleted_on_follower_ = base::Offset(0); }
 
  private:
   // log_claims.cc
-  // Returns true when the follower must keep its records and fetch again.
+  // Decides whether this leader gives up its role because of the follower's claim, and if so begins
+  // that. Returns true in that case: the follower must keep its records and fetch again.
   [[nodiscard]] bool yields_to(const metadata::Image& image, base::BrokerId follower,
                                const replica::LogClaim& claim, base::Offset common);
 
   // log_claims_older_copy.cc
   void note_missed_deletion(base::Offset deleted_below);
-  // Returns the offset below which the leader has to delete; at most its log start if none.
+  // Returns the offset below which this leader has to delete records because followers have deleted
+  // them. If there is nothing to delete, the result is at most the log start offset.
   [[nodiscard]] base::Offset deletion_due() const;
   // Returns false when the deletion has to be tried again.
   rt::Task<bool> repeat_deletion(base::Offset start);
@@ -54,7 +63,8 @@ class LogClaims : private PartitionPart {
   // The highest replica::LogClaim::deleted_below that this leader has accepted from a follower.
   base::Offset deleted_on_follower_{0};
   bool resolving_ = false;  // resolve_of() is running
-  // The partition had no leader, and no rule would have elected this replica uncleanly.
+  // True if the partition had no leader, and no rule would have elected this replica uncleanly. An
+  // unclean election of it that follows must then have been requested by an operator.
   bool needs_operator_ = false;
 };
 

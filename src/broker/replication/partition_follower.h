@@ -23,14 +23,15 @@ class PartitionFollower : private PartitionPart {
 
   // Notes whether the replica is in the ISR, and whether a reassignment is adding it.
   void note_registration(const metadata::Partition& registration);
-  // Leaves the present fetcher, and joins that of the leader if the core has the follower's role.
+  // Removes the partition from its present ReplicaFetcher. If the replica is now a follower and has
+  // a leader, adds the partition to the fetcher for that leader.
   void change_fetcher();
   // Returns null while the replica follows no leader.
   [[nodiscard]] ReplicaFetcher* fetcher() const { return fetcher_; }
 
   // Returns when the log is loaded and all of it is durable.
   rt::Task<storage::Result<void>> prepare_to_follow();
-  // Appends the leader's batches, and moves from them.
+  // Appends batches that were fetched from the leader. The elements of `batches` are moved from.
   [[nodiscard]] storage::Result<void> append_fetched(std::span<record::StoredBatch> batches);
   void set_leader_high_watermark(base::Offset offset);
   // Returns the throttle for fetched records that begin at this offset, or null if none applies.

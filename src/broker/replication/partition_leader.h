@@ -25,9 +25,10 @@ class FollowerWatch {
   [[nodiscard]] Partition* partition() const { return partition_; }
   void leave();
 
-  // Both are called in the middle of the partition's step. `urgent`: a waiting fetch should look.
+  // Is called when the partition has changed. `urgent` means that a waiting Fetch should be woken.
+  // This method and displaced() are called while the partition is in the middle of an update.
   virtual void partition_changed(bool urgent) = 0;
-  // Another session of the same follower has taken the partition.
+  // Is called when another fetch session of the same follower has replaced this watch.
   virtual void displaced() = 0;
 
  protected:
@@ -43,9 +44,10 @@ class PartitionLeader : private PartitionPart {
  public:
   using PartitionPart::PartitionPart;
 
-  // Returns what a read at the follower's position would respond, without its records.
+  // Checks a follower's fetch position. Returns the outcome that a read at that position would
+  // have, without reading records.
   [[nodiscard]] ReadOutcome check_fetch(const replica::FetchPosition& position);
-  // Counts that the follower has everything below the position, which check_fetch() has accepted.
+  // Records that the follower has everything below `position`, which check_fetch() has accepted.
   void follower_fetched(const replica::FetchPosition& position, base::Offset log_start,
                         bool lacks_space);
   // Registers the watch, in place of an earlier one of the same follower.
@@ -61,9 +63,10 @@ class PartitionLeader : private PartitionPart {
   // Returns the follower that a consumer in this rack should read from, or -1 for this leader
   // (KIP-392).
   [[nodiscard]] base::BrokerId replica_in_rack(std::string_view rack, base::Offset offset) const;
-  // Gives the core the followers' broker epochs, and which of them are active.
+  // Passes the followers' broker epochs, and which of those brokers are active, to the replica's
+  // state machine (replica::Replica).
   void brokers_changed(const metadata::Image& image);
-  // Gives the core the controller's response to its AlterPartition request.
+  // Passes the controller's response to an AlterPartition request to the replica's state machine.
   void altered(const replica::AlterPartitionAnswer& answer);
 
   // Drops silent followers from the ISR, hands the leadership over, or ends a handover.

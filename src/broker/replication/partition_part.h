@@ -33,24 +33,27 @@ class PartitionPart {
   [[nodiscard]] inline base::Instant now() const;
   // Returns null until the log is open.
   [[nodiscard]] inline storage::Log* log() const;
-  // Unlike Partition::remote_log(), also returns a remote log whose tier is off. May be null.
+  // Returns the partition's log in tiered storage, or null. Unlike Partition::remote_log(), it also
+  // returns one whose topic has turned tiered storage off.
   [[nodiscard]] inline RemoteLog* remote() const;
   [[nodiscard]] inline const replica::PartitionState& state() const;
   // Reports whether other brokers have replicas of the partition.
   [[nodiscard]] inline bool replicated() const;
   // Returns kNone when the replica has a log that it may serve.
   [[nodiscard]] inline wire::ErrorCode unavailable() const;
-  // Fills in what a read at the position would respond, without reading records.
+  // Fills `outcome` with the result that a read at `position` would have, without reading records.
   inline void check_position(const replica::FetchPosition& position, ReadOutcome& outcome) const;
 
   // The replica's state machine. It exists only while the log is open.
   [[nodiscard]] inline replica::Replica& core() const;
-  // Carries out what a step of core() has decided.
+  // Carries out the actions that a call of core().step() has returned.
   inline void apply(const replica::Output& output);
-  // Between these two calls the partition ignores registrations, and so takes no role.
+  // These mark the start and the end of a withdrawal, in which the replica is offline for a repair
+  // (replica_repair.h). Meanwhile the partition ignores the leader and ISR in the metadata, and so
+  // becomes neither leader nor follower.
   inline void begin_withdrawal();
   inline void end_withdrawal();
-  // Truncates the log of a replica that has no role, and does not inform core().
+  // Truncates the log of a replica that is neither leader nor follower. It does not inform core().
   [[clang::coro_wrapper]] inline rt::Task<storage::Result<void>> truncate_log(
       Truncation truncation);
   // Sleeps for that time, or until the partition stops.

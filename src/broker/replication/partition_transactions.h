@@ -23,28 +23,31 @@ class Partition;
 
 class PartitionTransactions {
  public:
-  // `turn` is the signal on which the partition's appends wait.
+  // `turn` is the signal on which the partition's appends wait until they are next in order.
   PartitionTransactions(const Partition& partition, rt::Loop& loop, rt::Signal& turn)
       : partition_(&partition), loop_(&loop), turn_(&turn) {}
 
   // Reports whether the producer has an open transaction in this partition, with that epoch.
   [[nodiscard]] bool is_open(base::ProducerId producer, base::ProducerEpoch epoch) const;
-  // Returns a guard, to be taken before the coordinator is asked to verify the transaction and
-  // passed with the append. A marker that comes in between voids it. The log must be prepared.
+  // Returns a verification guard. Take it before the coordinator is asked to verify the
+  // transaction, and pass it with the append. A transaction marker that is appended in between
+  // invalidates it. The log must be prepared (storage::Log::prepare()).
   [[nodiscard]] std::expected<std::uint64_t, wire::ErrorCode> begin_verification(
       const logstate::TxnOpening& opening);
-  // The oldest open transaction, which holds the last stable offset back. Records carry the
-  // producer's times, so its age is by this node's clock. For a transaction that began under
-  // another leader, the age counts from the first call of stable_offset_holder().
+  // Describes the oldest open transaction, which holds the last stable offset back. Its age is
+  // measured by this node's clock, because record timestamps come from the producer's. For a
+  // transaction that began under another leader, the age counts from the first call of
+  // stable_offset_holder().
   struct Holder {
     base::ProducerId producer_id;
     base::Duration age;
   };
   [[nodiscard]] std::optional<Holder> stable_offset_holder();
 
-  // A batch that waits for its coordinator holds no append ticket, or all producers would wait with
-  // it. It keeps its order in a line: a queue for its producer, which the producer's later batches
-  // have to join.
+  // These four keep a producer's batches in order while one waits for the transaction coordinator.
+  // That batch stays out of the partition's queue of appends, where it would block all producers.
+  // It joins a "line" instead: a queue for its producer alone, which the producer's later batches
+  // have to join too.
   [[nodiscard]] bool has_line(base::ProducerId producer) const;
   [[nodiscard]] std::uint64_t join_line(base::ProducerId producer);
   rt::Task<> wait_in_line(base::ProducerId producer, std::uint64_t place);
@@ -53,12 +56,14 @@ class PartitionTransactions {
   // --- For the partition's appends
   // Reports whether the guard still allows the batch to open its transaction.
   [[nodiscard]] bool is_verified(const record::BatchHeader& header, std::uint64_t guard) const;
-  // Reports whether the log does not know the producer, and an earlier batch of it has failed its
-  // verification and will come again.
+  // Reports whether this batch would overtake an earlier one of its producer that has failed
+  // verification and will be retried. It is true only if the log has no state for the producer,
+  // because the log would then accept any sequence number.
   [[nodiscard]] bool overtakes_unverified(const record::BatchHeader& header) const;
   void note_opened(base::ProducerId producer);
   void marker_appended(base::ProducerId producer, base::ProducerEpoch epoch);
-  // Replaces marker_appended() when the append policy lets no markers into the log.
+  // Is called instead of marker_appended() when the partition's append policy keeps transaction
+  // markers out of the log. A late batch still must not reopen the transaction that has ended.
   void marker_skipped(base::ProducerId producer, base::ProducerEpoch epoch);
   void role_changed();
 

@@ -15,8 +15,8 @@ class ReadPolicy {
  public:
   virtual ~ReadPolicy() = default;
 
-  // Reports whether the client copies this very log. It checks its copy by the log's own epochs,
-  // and so bypasses the policy.
+  // Reports whether the client is one that replicates this log, such as another cluster's link.
+  // Such a client checks its copy against the log's real leader epochs, so it bypasses the policy.
   [[nodiscard]] virtual bool copies_log(std::string_view client_id) const = 0;
   // Returns the end offset of the requested leader epoch, or nothing if the log's own epochs apply.
   // The log must be prepared.
@@ -25,8 +25,8 @@ class ReadPolicy {
   // Reports whether the fetch has to go through read() below. Most fetches do not.
   [[nodiscard]] virtual bool decides(const Partition& partition,
                                      const replica::FetchPosition& position) const = 0;
-  // Reads in place of Partition::read(). It removes from `terms` a last fetched epoch that it has
-  // accepted.
+  // Serves a read in place of Partition::read(). If the policy accepts the consumer's last fetched
+  // epoch, it clears that epoch in `terms`, so that it is not checked against the log's own epochs.
   virtual rt::Task<ReadOutcome> read(Partition* partition, ReadTerms* terms) = 0;
 };
 

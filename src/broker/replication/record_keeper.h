@@ -23,7 +23,8 @@ class RecordKeeper : private PartitionPart {
   // Reports whether the remaining replicas may lack records of this one, which is being removed.
   // Call it before Partition::stop().
   [[nodiscard]] bool may_be_only_copy() const;
-  // Returns what the features know if this log is a copy of one in another cluster.
+  // Returns what the broker's features (cluster links) know about whether this log is a copy of one
+  // in another cluster, and about truncations that they make to match that log.
   [[nodiscard]] CopyFacts copy_facts() const;
 
   // Returns the offsets before the log start whose files are missing, although nobody deleted their
@@ -35,21 +36,24 @@ class RecordKeeper : private PartitionPart {
   }
   void set_missing_on_leader(replica::MissingStart missing) { missing_on_leader_ = missing; }
 
-  // Reports whether damage has taken records from the log. Another replica may have them, even one
-  // that was asked already: after compaction its batches need not fit in.
+  // Reports whether this log has lost records through damage. Another replica may still have them,
+  // even one that was asked for them already: after compaction, its batches may not have fitted
+  // into the gap in this log.
   [[nodiscard]] bool is_incomplete() const;
   // Stores what the leader or a follower has last reported as its own is_incomplete().
   void note_incomplete(base::BrokerId other, bool incomplete);
 
   // To be called when the leader has found that this log does not diverge from its own.
   void matched_leader();
-  // Notes the members of the ISR, and those of a proposed ISR, as having all committed records.
+  // Records in `holders_` that the members of the ISR, and those of the `proposed` ISR, have all
+  // committed records. may_be_only_copy() relies on that.
   void note_holders(const replica::AlterPartition* proposed = nullptr);
 
  private:
   base::LeaderEpoch matched_in_{-1};  // the last epoch whose leader had all of this log
   base::LeaderEpoch holders_in_{-1};  // the epoch in which `holders_` was last updated
-  // The brokers, with their broker epochs, that had all committed records of this log then.
+  // The brokers, with their broker epochs, that had all committed records of this log in the leader
+  // epoch `holders_in_`.
   std::vector<replica::IsrMember> holders_;
   std::vector<base::BrokerId> incomplete_;  // the other replicas that report lost records
   replica::MissingStart missing_on_leader_;

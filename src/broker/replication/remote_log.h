@@ -1,6 +1,7 @@
-// All that the core knows of tiered storage: a RemoteStorage on each loop gives a RemoteLog to each
-// partition that has records in a store. Reads and searches below the local start go through
-// storage::Log. All calls come on the partition's loop.
+// The only interface through which the broker's core uses tiered storage. A RemoteStorage on each
+// loop gives a RemoteLog to each partition that has records in the store (the S3 bucket or
+// directory of tiered storage). Reads and searches below the local log start offset go through
+// storage::Log instead. All calls come on the partition's loop.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +27,7 @@ namespace moldau::broker {
 // A partition's records in the store. The partition owns it, as one of its observers.
 class RemoteLog : public PartitionObserver {
  public:
-  // What a partition offers to its remote log alone.
+  // The methods of a partition that only its RemoteLog may call.
   class Owner {
    public:
     struct Facts {
@@ -46,23 +47,27 @@ class RemoteLog : public PartitionObserver {
     ~Owner() = default;
   };
 
-  // Returns false once the partition has stopped, or the topic's tier is off and only deletions are
-  // left.
+  // Returns false once the partition has stopped, or once the topic has turned tiered storage off,
+  // so that all that is left to do is to delete its records from the store.
   [[nodiscard]] virtual bool is_tiered() const = 0;
 
   struct Extent {
     base::Offset log_start{0};
     base::Offset local_start{0};
-    base::Offset copied_upto{-1};  // -1 until the replica has read the store
+    // The offset up to which records have been uploaded; -1 until the replica has read the store.
+    base::Offset copied_upto{-1};
     std::uint64_t stored_bytes = 0;
     std::uint64_t uncopied_bytes = 0;
   };
   [[nodiscard]] virtual Extent extent() const = 0;
 
   // --- Before the replica leads: the store may have records that its log lacks
+  // Whether the log must be compared with the store before the replica leads. With kTry the replica
+  // leads anyway if the store does not respond soon, and with kMust it waits.
   enum class Check : std::uint8_t { kNone, kTry, kMust };
   enum class Verdict : std::uint8_t { kMayLead, kNotYet, kNeedsElection };
-  // Returns the check that is due for a registration that names this replica as the leader.
+  // Returns which comparison with the store is needed before this replica leads. `registration` is
+  // the partition's metadata that names it as the leader.
   [[nodiscard]] virtual Check check_for(const metadata::Partition& registration) const = 0;
   // Compares the log with the store. It may change the log, which must take no appends meanwhile.
   virtual rt::Task<Verdict> check_before_leading(base::LeaderEpoch epoch, Check check) = 0;
@@ -78,11 +83,11 @@ class RemoteLog : public PartitionObserver {
   // --- As a follower
   // Passes on the high watermark of the leader's Fetch response.
   virtual void leader_has(base::Offset high_watermark) = 0;
-  // Returns a seed: the state with which an empty log can begin, at or above the leader's local log
-  // start.
+  // Returns a seed: the offset, leader epochs and producer state, read from the store, with which
+  // an empty log can begin at or above the leader's local log start offset.
   virtual rt::Task<std::expected<storage::Seed, std::string>> seed_from(
       base::Offset leader_local_start) = 0;
-  // Drops all local records, and begins the log at the seed.
+  // Drops all local records, and restarts the log from `seed`, a result of seed_from().
   virtual rt::Task<storage::Result<void>> begin_at(const storage::Seed* seed) = 0;
   // Reports whether a begin_at() was interrupted, so that the local log must be emptied.
   [[nodiscard]] virtual bool is_half_seeded() const = 0;

@@ -1,5 +1,5 @@
-// ReplicaRecovery is what a replica does about a log that is damaged, or older than that of another
-// replica. It is a member of its Partition, and used on that partition's loop only.
+// ReplicaRecovery groups the objects that handle a replica's log when it is damaged, or older than
+// that of another replica. It is a member of its Partition, and used on that partition's loop only.
 #pragma once
 
 #include "replication/log_claims.h"

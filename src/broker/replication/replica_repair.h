@@ -22,30 +22,37 @@ class ReplicaRepair : private PartitionPart {
  public:
   using PartitionPart::PartitionPart;
 
-  // Reports whether the replica has withdrawn, and is not repaired yet.
+  // Reports whether the replica has withdrawn (reported itself offline in order to be repaired),
+  // and is not repaired yet.
   [[nodiscard]] bool withdrawn() const;
   // Reports whether the controller can be told that this one replica is offline.
   [[nodiscard]] bool may_withdraw() const;
-  // Gives up the replica's role and starts the repair. `cause` goes into the warning.
+  // Reports the replica as offline, stops leading or following, and starts the repair. `cause` goes
+  // into the warning that is logged.
   void withdraw(std::string_view cause);
-  // Withdraws and returns true if the log has lost records, and so must not take this role.
+  // Calls withdraw() and returns true if the log has lost records, and so must not take the role of
+  // leader or follower that `registration` gives it.
   [[nodiscard]] bool withdraws_for_loss(const metadata::Partition& registration);
-  // Withdraws after a disk error, if the ISR can take acks=all without this replica.
+  // Calls withdraw() after a disk error, if the ISR can take acks=all without this replica.
   void append_failed(const storage::Error& error);
   // `spare`: the ISR is large enough for acks=all without this replica.
   void set_isr_has_spare(bool spare) { isr_has_spare_ = spare; }
-  // Withdraws if the log reports lost records, and then calls seek_wanted().
+  // Calls withdraw() if the log reports lost records, and then calls seek_wanted().
   void check_for_loss(storage::Log& checked);
 
   // Reports whether the replica may lead without its lost records: no other replica is known to
   // have them, or unclean elections are allowed.
   [[nodiscard]] bool leads_with_loss() const { return leads_with_loss_; }
-  // To be called when a check of tiered storage leaves the log without a loss.
+  // Clears leads_with_loss(). Call it when the log no longer lacks records after it has been
+  // compared with tiered storage.
   void loss_ended() { leads_with_loss_ = false; }
 
-  // Notes in the log where fetched batches are only placeholders for records that the leader lost.
+  // Finds the placeholders among the fetched `batches`: control batches that stand for records that
+  // the leader has lost. It adds their offsets to storage::Log::wanted(), so that seek_wanted()
+  // asks the other replicas for those records.
   void want_lost_records(std::span<const record::StoredBatch> batches);
-  // Starts asking the other replicas for the records that the log lacks while it serves, if any.
+  // Starts a task that asks the other replicas for the lost records in storage::Log::wanted(), if
+  // there are any. The replica keeps serving meanwhile.
   void seek_wanted();
 
  private:
@@ -55,7 +62,8 @@ class ReplicaRepair : private PartitionPart {
   // replica_repair.cc
   static rt::Task<> repair_of(ReplicaManager* replicas, base::TopicIdPartition id);
   rt::Task<> repair();
-  // Returns the registration that shows the replica as offline; nothing if the partition stops.
+  // Waits until the metadata shows the replica as offline, and returns the partition's metadata.
+  // Returns nullopt if the partition stops first.
   rt::Task<std::optional<metadata::Partition>> wait_until_offline();
   // Takes one step of the repair. Returns true when the replica may take a role again.
   rt::Task<bool> repair_loss(metadata::Partition registration, Repair* repair);
@@ -72,8 +80,9 @@ class ReplicaRepair : private PartitionPart {
   static rt::Task<> seek_wanted_of(ReplicaManager* replicas, base::TopicIdPartition id);
   rt::Task<> seek_once(Seeking* seeking);
 
-  // Set if the replica was an offline follower when it withdrew. The metadata must show this
-  // directory before a truncation, so that an ISR expansion in flight fails.
+  // An offline directory id that the metadata must show for this replica before the repair
+  // truncates the log. Reporting it makes an ISR expansion fail that may be in flight for the
+  // replica. It is set only if the replica was following, and already offline, when it withdrew.
   std::optional<base::DirectoryId> fence_directory_;
   bool leads_with_loss_ = false;
   bool isr_has_spare_ = false;

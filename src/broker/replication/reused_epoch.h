@@ -18,8 +18,8 @@ class ReplicaManager;
 // Reports whether a follower has to call compare_last_epoch() before it fetches. Its log must be
 // prepared. It is false for a tiered log, which is compared with its store instead.
 [[nodiscard]] bool may_end_in_reused_epoch(const ReplicaManager& replicas, Partition& partition);
-// Reports whether `last`, the epoch of the follower's last record, may have been given out twice.
-// `current` is the present leader epoch.
+// Reports whether a restored controller quorum may have given out `last`, the leader epoch of the
+// follower's last record, a second time. `current` is the present leader epoch.
 [[nodiscard]] bool may_be_reused(base::LeaderEpoch last, base::LeaderEpoch current, bool in_sync);
 
 struct EpochComparison {

@@ -19,7 +19,8 @@ inline constexpr std::size_t kStoredIdBytes = 18;
 
 struct StoredId {
   base::Offset offset{0};
-  // The state of a Transaction that its log record does not hold.
+  // These two preserve the fields of a Transaction that its log record does not hold: whether
+  // `last_epoch` equals epoch_before() rather than being unset, and `aborted_by_producer`.
   bool has_last_epoch = false;
   bool aborted_by_producer = false;
 
@@ -51,8 +52,8 @@ class StoredIds {
   [[nodiscard]] std::uint64_t hash_of(const base::TransactionalId& id) const;
 
   base::SipKey secret_;
-  // Sorted blocks, by the highest hash that each may hold. A hash table would need spare slots, and
-  // twice its memory while it grows.
+  // The slots, in sorted blocks. A block's key is the highest hash that it may hold. A hash table
+  // is not used because it would need spare slots, and twice its memory while it grows.
   std::map<std::uint64_t, Block> blocks_;
   std::size_t size_ = 0;
 };

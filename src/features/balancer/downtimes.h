@@ -1,5 +1,6 @@
-// Downtimes remembers since when each broker has been down or active, and each directory offline.
-// It is soft state of one controller's leadership, so nothing counts from before that. Pure.
+// Downtimes remembers since when each broker has been down or active, and since when each log
+// directory has been offline. It is kept only in the active controller's memory, so no time counts
+// from before that controller became active. Pure.
 #pragma once
 
 #include <map>

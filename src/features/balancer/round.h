@@ -1,5 +1,6 @@
-// One round of balancing: turns the metadata, the brokers' reports and the downtimes into the
-// planner's input, and its plan into steps. Pure; any thread.
+// Computes one round of automatic replica balancing. It turns the metadata, the brokers' disk usage
+// reports and their downtimes into the planner's input, and the plan into reassignments (Step).
+// Pure; any thread.
 #pragma once
 
 #include <map>
@@ -24,8 +25,10 @@ using RunningMoves = std::map<base::TopicIdPartition, metadata::Replicas>;
 
 struct Facts {
   metadata::Image image;
-  config::Layers layers;  // the controller's file, and what the image stores for all brokers
-  Reports reports;        // the last usage report of each broker
+  // The settings from the controller's configuration file, and the cluster-wide broker settings
+  // that `image` stores.
+  config::Layers layers;
+  Reports reports;  // the last usage report of each broker
   // The brokers that have reported since their last reassignment ended.
   std::set<base::BrokerId> current;
   Downtimes downtimes;  // must have observed all of `image`
@@ -43,7 +46,8 @@ struct Step {
 struct Round {
   std::vector<Step> steps;
   RunningMoves running;  // the reassignments under way, not counting `steps`
-  // The state field is not set, since it depends on whether the steps succeed.
+  // The balancer's status after this round. Its `state` field is not set, since that depends on
+  // whether `steps` succeed.
   wire::BalanceStatus status;
 };
 
@@ -51,13 +55,14 @@ struct Round {
 [[nodiscard]] balance::Placement placement_of(const Facts& facts);
 [[nodiscard]] Round plan_round(const Facts& facts);
 
-// Whether something that the step was planned on has changed.
+// Returns whether metadata on which `step` depends has changed between `planned`, the image from
+// which it was planned, and `now`.
 [[nodiscard]] bool is_stale(const Step& step, const metadata::Image& planned,
                             const metadata::Image& now);
 
 [[nodiscard]] RunningMoves running_moves(const metadata::Image& image);
-// Returns the brokers involved in those of `moves` that have ended or have got other replicas in
-// `image`.
+// Returns the brokers that are involved in those reassignments of `moves` which, according to
+// `image`, have ended or now have other replicas.
 [[nodiscard]] std::set<base::BrokerId> brokers_of_ended(const RunningMoves& moves,
                                                         const metadata::Image& image);
 

@@ -1,5 +1,6 @@
-// RoundDriver runs the rounds of balancing while this node is the active controller in one epoch,
-// and balancing is on. All its state ends with it. Lives on loop 0.
+// RoundDriver repeatedly collects the brokers' disk usage, plans reassignments (round.h) and starts
+// them. It runs while balancing is on and this node is the active controller in one leader epoch;
+// none of its state outlasts that. Lives on loop 0.
 #pragma once
 
 #include <cstdint>

@@ -14,10 +14,12 @@
 
 namespace moldau::balancer {
 
-// The decoder rejects longer lists: see schema/own/tags/balancing.tags.
+// The most replicas and directories that one usage report lists. The decoder rejects longer lists:
+// see schema/own/tags/balancing.tags.
 inline constexpr std::size_t kReportedReplicasMax = 1'000;
 inline constexpr std::size_t kReportedDirectoriesMax = 1'000;
-// Larger sizes count as this one, so that the planner's sums and percentages fit.
+// The largest size in a report. Larger ones are clamped to it, so that the planner's sums and
+// percentages do not overflow.
 inline constexpr std::int64_t kReportedBytesMax = std::int64_t{1} << 52;
 
 using UsageRequest = wire::UsageRequestBody;
@@ -33,8 +35,10 @@ struct Usage {
 
   std::int64_t request_id = 0;
   std::map<base::DirectoryId, Directory> directories = {};
-  std::map<base::TopicIdPartition, std::int64_t> largest = {};  // local bytes
-  std::int64_t other_bytes = 0;                                 // what each other replica counts as
+  // The local size in bytes of the broker's largest replicas, at most kReportedReplicasMax.
+  std::map<base::TopicIdPartition, std::int64_t> largest = {};
+  // The size that is assumed for each replica that is not in `largest`.
+  std::int64_t other_bytes = 0;
 
   void set_replicas(Sizes sizes);
 

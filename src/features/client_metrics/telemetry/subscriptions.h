@@ -41,7 +41,8 @@ struct Subscription {
 // controller accepts Java's regular expressions, as Kafka does, and RE2 lacks some of their syntax.
 [[nodiscard]] std::string why_unusable(const Subscription& subscription);
 
-// The sum of the subscriptions that match a client.
+// The combination of all subscriptions that match a client: the union of their metrics, and the
+// shortest of their push intervals.
 struct Terms {
   std::set<std::string> metrics;
   base::Milliseconds32 interval = kIntervalDefault;

@@ -66,7 +66,8 @@ class PushWriter {
   rt::Loop* loop_;
   base::TopicName topic_;
   Pushes queue_;
-  base::PoolLevel level_;  // bytes of the queue, and of the batches under way
+  // The bytes in use by `queue_` and by the batches that are being written, and their limit.
+  base::PoolLevel level_;
   base::PoolReserve reserve_;
   bool draining_ = false;
   bool retrying_ = false;
@@ -76,7 +77,8 @@ class PushWriter {
   std::string last_loss_;
   base::Instant lost_at_;
   PacedLog log_;
-  rt::Scope scope_;  // last: its frames use the members above
+  // Declared last, because its coroutines use the members above.
+  rt::Scope scope_;
 };
 
 }  // namespace moldau::broker

@@ -28,9 +28,9 @@ struct Digest {
   links::Version version;
 };
 
-// Returns the digests of the records from offset `from` on. In a merged topic, `holder` is the
-// origin id (links::origin_id()) of the records that the log's own cluster wrote. The error is a
-// sentence for the operator.
+// Returns the digests of the records from offset `from` on. In a merged topic (one that clients
+// write in several regions), `holder` is the origin id (links::origin_id()) of the records that the
+// log's own cluster wrote. The error is a sentence for the operator.
 [[nodiscard]] std::expected<std::vector<Digest>, std::string> digests_of(
     const links::Batches& batches, base::Offset from, base::ProducerId holder,
     record::CodecContexts& contexts);
@@ -52,8 +52,8 @@ struct Outcome {
   std::int64_t behind = 0;
   // The number of offsets or keys that one side has deleted through retention or DeleteRecords.
   std::int64_t deleted = 0;
-  // In a compacted merged topic, the number of keys whose last write has not reached the source
-  // yet.
+  // In a compacted merged topic (one that clients write in several regions), the number of keys
+  // whose last write in this cluster has not reached the source cluster yet.
   std::int64_t newer_here = 0;
   // The first difference, or std::nullopt if none was found.
   std::optional<Difference> difference;
@@ -91,8 +91,8 @@ class TableComparison {
  public:
   void add(Side side, const std::vector<Digest>& digests);
   [[nodiscard]] Outcome of_mirror(Extent source, Extent copy) const;
-  // Returns the result for a merged topic. `copied` is the source offset that the link had reached
-  // before the copy was read.
+  // Returns the result for a merged topic, one that clients write in several regions. `copied` is
+  // the source offset that the link had reached before this cluster's log was read.
   [[nodiscard]] Outcome of_merge(Extent source, Extent copy, base::Offset copied,
                                  base::ProducerId source_origin) const;
 

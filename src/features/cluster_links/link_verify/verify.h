@@ -21,8 +21,8 @@ struct TopicVerdict {
     // An error or the topic's state prevented the comparison, or no difference was found but the
     // link has stopped copying the topic.
     kFailed,
-    // The topic was skipped, because the link does not copy it at present or merges it without
-    // compaction.
+    // The topic was skipped, because the link does not copy it at present, or because it is a
+    // merged topic (one that clients write in several regions) without compaction.
     kLeftOut,
   };
 

@@ -17,15 +17,18 @@ namespace moldau::linker {
     const logstate::ProducerState& producers, base::Offset first, base::Timestamp now);
 
 // Returns whether promoting this log (making the mirror writable) must append promotion_markers().
-// That is so if the log has a producer that is not already inherited as of the offset
-// `promoted_at`, or an inherited one that wrote only below `forked_at`, where a forked topic's own
-// records begin. Markers are avoided otherwise: each takes an offset, and some consumers of
-// non-transactional topics fail at such a gap.
+// That is so if some producer does not yet count as inherited, that is, as having written only
+// before a promotion; see logstate::ProducerEntry::inherited_at(), which is given `promoted_at`. It
+// is also so if the topic is a fork (it began with another topic's records), and an inherited
+// producer wrote only below `forked_at`, where the fork's own records begin. Markers are avoided
+// otherwise: each takes an offset, and some consumers of non-transactional topics fail at such a
+// gap.
 [[nodiscard]] bool needs_promotion_markers(const logstate::ProducerState& producers,
                                            base::Offset promoted_at, base::Offset forked_at);
-// Returns the batches that a promotion appends, at offsets starting with `first`. They are an abort
-// marker for each open transaction and for each producer that wrote only below `forked_at`, and
-// then one marker that makes this cluster inherit the source cluster's producers.
+// Returns the batches that are appended when a mirror becomes writable, at offsets starting with
+// `first`. They are an abort marker for each open transaction and for each producer that wrote only
+// below `forked_at` (see needs_promotion_markers()), and then one marker that makes this cluster
+// inherit the source cluster's producers.
 [[nodiscard]] std::vector<record::StoredBatch> promotion_markers(
     const logstate::ProducerState& producers, base::Offset first, base::Timestamp now,
     base::Offset forked_at);

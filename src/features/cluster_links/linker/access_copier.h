@@ -39,18 +39,19 @@ class AccessCopier {
     std::string source_id;
     broker::ImagePtr image;
     config::Values ledger;
-    // True if the link takes over the source's changes in this pass.
+    // True if the link applies the source's changes to this cluster in this pass.
     bool follows = false;
-    // True if the items that the source has copied "from this cluster" came from an earlier cluster
-    // with the same id.
+    // True if this cluster has replaced an earlier one with the same cluster id. The items that the
+    // source reports as copied from this cluster then came from that earlier one.
     bool anew = false;
     // True if the link has no topics, so that only the cluster id identifies its source.
     bool by_id_alone = false;
-    // Ledger settings to store: positions in the source's metadata log, which reveal a later
-    // rollback of the source, and the items that a rollback has made outdated.
+    // Settings to store in the link's ledger (its record of what has been copied): positions in the
+    // source's metadata log, which reveal a later rollback of the source, and the items that a
+    // rollback has made outdated.
     config::Values past;
-    // Why the source may not be the cluster that the ledger describes. Empty if nothing suggests
-    // that.
+    // Why the source may not be the cluster from which the link has copied so far. Empty if nothing
+    // suggests that.
     std::string doubt;
     std::map<metadata::AccessKind, Note> notes;
     std::vector<links::AccessStage> failed;

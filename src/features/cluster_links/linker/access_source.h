@@ -27,9 +27,9 @@ struct SourceAccess {
   // A position in the source's metadata log that the link has yet to store in its ledger (the link
   // settings that record what has been copied). Empty if there is no new position.
   std::string mark;
-  // Whether the source's metadata was rolled back since the position that the ledger has.
+  // Whether the source's metadata was rolled back since the `mark` that the link stored last.
   links::SourcePast past = links::SourcePast::kKept;
-  // True once the source has reported such a position.
+  // True once the source has reported a position in its metadata log (see `mark`).
   bool gives_marks = false;
   // For a source that reports no position: how far its metadata log reached, according to a
   // DescribeQuorum request that was sent after the items were read.

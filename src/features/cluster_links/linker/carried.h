@@ -15,15 +15,16 @@ namespace moldau::linker {
 inline constexpr std::size_t kRemarksMax = 20;
 
 struct Carried {
-  // Records an error that holds up a switchover. `lasts` means that the error is permanent. The
-  // first error is kept, except that a permanent error replaces a transient one.
+  // Records an error that blocks a switchover, the planned promotion of a mirror while its source
+  // runs. `lasts` means that the error is permanent. The first error is kept, except that a
+  // permanent error replaces a transient one.
   void hold(std::string why, bool lasts) {
     if (!problem.empty() && (lasting || !lasts)) return;
     problem = std::move(why);
     lasting = lasts;
   }
   // Adds a remark for the operator about state that the link does not copy. If `unless` names a
-  // topic, the remark does not apply when that topic is promoted too.
+  // topic, the remark does not apply when that topic is promoted (made writable) too.
   void remark(std::string text, base::TopicName unless = {}) {
     if (remarks.size() >= kRemarksMax) {
       remarks.try_emplace("There is more that the link does not carry.");

@@ -11,14 +11,15 @@
 
 namespace moldau::linker {
 
-// Advances all topics that are in this stage. Returns an error message for each topic that is
-// blocked.
+// Advances every topic that is in the first stage of a failover, which the top of this file
+// describes. Returns an error message for each topic that is blocked.
 rt::Task<std::map<base::TopicName, std::string>> settle_at_cuts(LocalCluster* local_cluster,
                                                                 broker::ImagePtr image,
                                                                 const links::Reports* reports);
 
-// Commits the group offsets of a link's stored cut. It is called before the link is deleted, since
-// the cut is deleted with it. Returns an error message, or an empty string on success.
+// Commits the group offsets that are stored with a link's cut, the transactionally consistent point
+// at which a failover ends. It is called before the link is deleted, since the cut is deleted with
+// it. Returns an error message, or an empty string on success.
 rt::Task<std::string> leave_cut_to_groups(LocalCluster* local_cluster, broker::ImagePtr image,
                                           std::string link);
 

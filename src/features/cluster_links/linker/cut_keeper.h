@@ -23,8 +23,9 @@ class CutKeeper {
   explicit CutKeeper(LocalCluster& local_cluster)
       : local_cluster_(&local_cluster), loop_(&local_cluster.loop()), scope_(*loop_) {}
 
-  // Updates the link and the topics for which cuts are kept. The link's manager calls this in every
-  // round before it applies the round's changes, so a topic has a cut before it becomes a mirror.
+  // Updates the link and the topics for which cuts (end offsets that split no transaction) are
+  // kept. LinkManager calls this in every round before it applies the round's changes, so a topic
+  // has a cut before it becomes a mirror.
   rt::Task<> follow(client::Cluster* source, links::LinkSpec link, links::CutScope topics,
                     const links::Reports* reports);
   // Makes the source take a new cut soon, even if no transaction has committed since the last one.

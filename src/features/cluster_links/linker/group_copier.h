@@ -19,13 +19,15 @@ namespace moldau::linker {
 // A mirror topic as the copiers of group state see it. The offset lists are indexed by partition.
 struct MirroredTopic {
   base::TopicId id;
-  // When the topic became a mirror again after this cluster had written it; 0 if it never did.
+  // The time at which the topic became a mirror again, after a period in which clients wrote it in
+  // this cluster; 0 if that never happened.
   base::Timestamp since;
   // The high watermarks of the mirror; -1 for a partition whose leader has not reported.
   links::Offsets ends;
   // The offsets below which the mirror has no records.
   links::Offsets starts;
-  // True if this is the final copy of offsets, after which the topic is promoted.
+  // True if the group offsets are being copied for the last time, after which the topic is promoted
+  // (made writable).
   bool last = false;
 
   friend bool operator==(const MirroredTopic&, const MirroredTopic&) = default;
@@ -47,8 +49,8 @@ class GroupCopier {
     bool lasting = false;
     // The groups that did not get the source's offsets, each with the reason.
     std::map<base::GroupId, std::string> left;
-    // All offsets that were committed at the source before this time have been copied. Unset until
-    // that is known for some time.
+    // All offsets that were committed at the source before this time have been copied. Unset as
+    // long as no such time is known.
     std::optional<base::Instant> as_of;
     // The time of a later read of the source's offsets. It becomes `as_of` once the mirror reaches
     // `read_up_to`, the highest offsets of that read.
@@ -58,7 +60,8 @@ class GroupCopier {
 
   // Returns whether it is time for the next copy(). While the source's committed offsets and the
   // mirrors' ends do not move, the source is read less often the more offsets it has. `busy` means
-  // that a switchover is waiting for the manager's round, which makes copies rarer.
+  // that a switchover (a planned promotion of mirrors) is waiting for LinkManager's current round;
+  // copies are then made less often.
   [[nodiscard]] bool is_due(const std::string& groups, const MirroredTopics& topics,
                             base::Instant now, bool busy) const;
   // Copies the offsets once. `groups` is the link's pattern of group ids, and `own` is a client of
@@ -102,9 +105,9 @@ class GroupCopier {
     std::optional<base::Instant> as_of;
   };
 
-  // Holds back the offsets in `at_source` so that none is ahead of the link's cut. An offset that a
-  // transaction committed is replaced by the one in the stored cut, and any other by the one in
-  // `covered_`.
+  // Holds back the offsets in `at_source` so that none is ahead of the link's cut, the point at
+  // which a failover would end (cut_keeper.h). An offset that a transaction committed is replaced
+  // by the one in the stored cut, and any other by the one in `covered_`.
   void keep_to_cut(Pass& pass, ReadOffsets& at_source);
   void take_awaited(const Pass& pass, const Reading& present);
   [[nodiscard]] bool is_living_copy(const links::LocalTopic& mirror, const base::GroupId& group,
@@ -112,8 +115,8 @@ class GroupCopier {
                                     const links::OffsetHere& here) const;
   void take_source(Pass& pass, ReadOffsets at_source) const;
   rt::Task<> settle(client::Cluster* own, Pass* pass) const;
-  // Runs before a promotion. Lists in the status those groups whose offsets here came from the
-  // source, but which the source has stopped reporting.
+  // Runs before mirrors are promoted (made writable). Lists in TopicStatus those groups whose
+  // offsets in this cluster came from the source, but which the source has stopped reporting.
   rt::Task<> name_untold(client::Cluster* own, Pass* pass) const;
   GroupOffsets judge(Pass& pass, const base::GroupId& group, const ReadOffsets& here) const;
   [[nodiscard]] const Known* known(const base::GroupId& group,
@@ -126,7 +129,8 @@ class GroupCopier {
   MirroredTopics topics_;
   KnownOffsets known_;
   CachedGroups told_;
-  // The latest read for which the mirrors have every record that the source had at that time.
+  // The latest read of the source's committed offsets for which the mirrors have every record that
+  // the source had at that time.
   Reading covered_;
   // A later read, which replaces `covered_` once the mirrors have caught up with it.
   std::optional<Reading> awaited_;

@@ -74,9 +74,9 @@ struct GroupCommit {
   bool copied = false;
   // True if these are the final offsets of a failover.
   bool last = false;
-  // If members that subscribe to one of these topics block the commit, the group's members are
-  // removed. They would otherwise repeat work that transactions have committed at the source. When
-  // they rejoin, they fetch these offsets.
+  // If group members that subscribe to one of these topics block the commit, the members are
+  // removed from the group. They would otherwise repeat work that transactions have committed at
+  // the source cluster. When they rejoin, they fetch the offsets of this commit.
   std::set<base::TopicName> evicts_for;
 };
 

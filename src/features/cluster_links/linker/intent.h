@@ -25,8 +25,9 @@ struct Intent {
   std::vector<links::Change> changes;
   // The topics that the command affects.
   std::vector<base::TopicName> topics;
-  // For a promotion, the value that the step counter (links::TopicState::step) of each of `topics`
-  // has after the changes.
+  // Set for a command that promotes mirrors (makes them writable). For each of `topics`, it holds
+  // the value that the topic's counter of link state changes (links::TopicState::step) has after
+  // `changes`.
   std::vector<std::int64_t> steps{};
 };
 

@@ -80,8 +80,9 @@ class LinkManager {
   void keep_notes(const Round& round, std::string problem);
 
   // link_manager_promotion.cc
-  // Copies the offsets of consumer groups. It also cancels this round's promotion of the topics of
-  // any switchover that still lacks records or offsets.
+  // Copies the offsets of consumer groups. If a switchover (a planned promotion that makes mirrors
+  // writable) still lacks records or offsets, it also cancels this round's promotion of that
+  // switchover's topics.
   rt::Task<std::string> copy_groups(Round* round);
   // Copies share group offsets and group settings, and cancels this round's promotion of the topics
   // of any switchover for which that failed. `drained` lists the switchovers that have all their
@@ -89,8 +90,9 @@ class LinkManager {
   rt::Task<> carry_state(Round* round, const std::vector<links::Switchover>* drained);
   [[nodiscard]] MirroredTopics mirrored(const Round& round,
                                         const std::vector<links::Switchover>& drained) const;
-  // Reads the source's end offsets of topics that were promoted away from Apache Kafka. Such a
-  // source cannot be fenced, so producers may still have written to it.
+  // Reads the source's end offsets of former mirrors of an Apache Kafka cluster that have been made
+  // writable here. Such a source cannot be made to refuse writes, so producers may still have
+  // written to it.
   rt::Task<> look_for_late_records(Round* round);
   void note_sources(const Round& round, links::LinkNote& note) const;
 
@@ -108,8 +110,8 @@ class LinkManager {
   // Updates `listed_`, the list of the source's topics.
   rt::Task<client::ClientResult<void>> list_topics(Round* round);
   rt::Task<client::ClientResult<void>> list_by_metadata(Round* round, bool is_moldau);
-  // Sends `request` with only those topics for which no cached response is valid. The returned
-  // response covers all topics of `request`.
+  // Sends `request` to the source with only those topics for which no cached response is valid. The
+  // returned response covers all topics of `request`.
   rt::Task<client::ClientResult<wire::VisitSourceResponse>> visit_changed(
       Round* round, wire::VisitSourceRequest request);
   // Returns those of `names` whose end offsets should be requested from the source in this round.

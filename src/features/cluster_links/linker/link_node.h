@@ -54,18 +54,22 @@ class LinkNode final : public broker::Feature, public cuts::MirroredCuts {
   void keep_managers(const metadata::Image& image);
   rt::Task<> retire(LinkManager* manager);
   rt::Task<> run_transitions();
-  // Advances each topic that is being promoted or is failing back. Returns false if there is no
-  // such topic, or if this broker does not manage the links.
+  // Advances each topic that is being promoted (from a mirror to a writable topic) or is failing
+  // back (the reverse). Returns false if there is no such topic, or if this broker does not manage
+  // the links.
   rt::Task<bool> take_transitions();
   // Watches the mirrors of compacted topics that are flagged as filling (still making their first
   // copy), and clears the flag of each that has caught up. It ends when none is left.
   rt::Task<> watch_fillings();
-  // Propagates residency rules to derived topics, such as those for diverged records, when the
-  // topic that they derive from has received a rule since their creation.
+  // Propagates residency rules, which keep a topic's bytes in certain regions, to derived topics
+  // such as TOPIC.diverged-N. That is needed when the topic that they derive from has received a
+  // rule since their creation.
   rt::Task<> pass_rules_on();
-  // Waits a few seconds, and then calls LoopPromotions::abort_abandoned() on every event loop. It
-  // runs repeatedly while a failback takes long, and once when a topic that has failed back is
-  // promoted again. With `if_failing_back`, it does nothing if the failback has ended meanwhile.
+  // Waits a few seconds, and then calls LoopPromotions::abort_abandoned() on every event loop,
+  // which aborts transactions whose producers have moved to another cluster. It runs repeatedly
+  // while a failback (a writable topic becomes a mirror again) takes long, and once when a topic
+  // that has failed back is promoted again. With `if_failing_back`, it does nothing if the failback
+  // has ended meanwhile.
   rt::Task<> abort_abandoned(bool if_failing_back);
   rt::Task<> stop_all();
 
@@ -84,8 +88,9 @@ class LinkNode final : public broker::Feature, public cuts::MirroredCuts {
   MergeMemories memories_;
   // The manager of each link, by link name. Empty unless this broker manages the links.
   std::map<std::string, std::unique_ptr<LinkManager>> managers_;
-  // For each link, a snapshot of the settings and topic steps that commands change. When it differs
-  // from the previous snapshot, the link's manager starts a round at once.
+  // For each link, a snapshot of what operators' commands change: its settings, and its topics'
+  // counters of state changes (links::TopicState::step). When it differs from the previous
+  // snapshot, the link's manager starts a round at once.
   std::map<std::string, std::string> commanded_;
   std::vector<std::unique_ptr<LinkManager>> retiring_;
   std::map<base::TopicName, std::string> transition_problems_;

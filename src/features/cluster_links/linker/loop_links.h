@@ -28,19 +28,22 @@ inline constexpr std::size_t kWindowKeyBytes = 60;
 
 class LoopLinks {
  public:
-  // `fetch_bytes_max` is divided among the loop's pullers, and limits the size of their fetches.
-  // `window_keys_max` is divided among the loop's version windows.
+  // `fetch_bytes_max` is divided among the loop's Puller objects, and limits the size of their
+  // fetches from source clusters. `window_keys_max` is divided among the loop's version windows
+  // (see kWindowKeysMax).
   LoopLinks(broker::ReplicaManager& replicas, LocalCluster& local_cluster, std::string cluster_id,
             std::int64_t fetch_bytes_max, std::size_t window_keys_max);
 
   [[nodiscard]] rt::Loop& loop() const { return replicas_->loop(); }
 
-  // Applies a metadata image: starts, updates and stops pullers, and takes any leader's step that
-  // is due.
+  // Applies a metadata image. It starts, updates and stops the pullers that fetch from source
+  // clusters. It also does what a topic's link state requires of a partition leader, such as
+  // aborting open transactions for a promotion, or truncating the log.
   rt::Task<> follow(broker::ImagePtr image, LinkRates rates);
   // Returns the status of this loop's leader partitions in `topics`, or in all linked topics if
   // `topics` is empty. Unless `producer` is kNoProducerId, each report includes that producer's
-  // state. `with_written` also includes topics that this cluster writes and does not merge.
+  // state. `with_written` also includes topics that clients write in this cluster, and that are not
+  // merged with other regions' topics.
   rt::Task<std::vector<links::PartitionReport>> report(std::vector<base::TopicId> topics,
                                                        base::ProducerId producer,
                                                        bool with_written);
@@ -91,7 +94,7 @@ class LoopLinks {
   rt::Task<> find_tail(base::TopicIdPartition id, TailSearchKey terms);
 
   broker::ReplicaManager* replicas_;
-  // This object belongs to event loop 0.
+  // The LocalCluster belongs to event loop 0, which need not be this object's loop.
   LocalCluster* local_cluster_;
   std::string cluster_id_;
   std::int64_t fetch_bytes_max_;
@@ -110,8 +113,9 @@ class LoopLinks {
   // The topics whose stored link state cannot be parsed. Their error has already been logged.
   std::set<base::TopicId> unreadable_;
   broker::PacedLog log_;
-  // The result of each search for a tail, as links::Tail::text(). It is nullopt while the search is
-  // running, and an empty string if the partition has no tail.
+  // The result of each search for a partition's tail (the records that a failover truncates), as
+  // links::Tail::text(). It is nullopt while the search is running, and an empty string if the
+  // partition has no tail.
   std::map<std::pair<base::TopicIdPartition, TailSearchKey>, std::optional<std::string>> tails_;
   rt::Mutex finding_{replicas_->loop()};
   // Declared last, because its coroutines use the members above.
