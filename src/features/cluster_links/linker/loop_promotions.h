@@ -27,8 +27,8 @@ class LoopPromotions final : public broker::Promotions {
 
   // Aborts transactions that are at least `age` old, have pending group offsets, and whose producer
   // has written a topic that has moved to another cluster. Such a producer has followed the topic
-  // and will not end its transaction here, so its pending offsets would block the failback and its
-  // consumer group.
+  // and will not end its transaction here. Its pending offsets would block its consumer group, and
+  // keep the local topic from becoming a mirror of the moved one (the failback).
   rt::Task<> abort_abandoned(base::Milliseconds64 age);
 
  private:
@@ -38,15 +38,15 @@ class LoopPromotions final : public broker::Promotions {
   broker::ApiContext* shard_;
   LocalCluster* local_cluster_;
   WriterStates states_;
-  // A short-lived cache of past_of(). A producer sends several requests in a row, and each lookup
-  // queries all brokers.
+  // A short-lived cache of past_of(), which looks up what the logs of linked topics know about a
+  // producer. A producer sends several requests in a row, and each lookup queries all brokers.
   std::map<base::ProducerId, std::optional<txn::Past>> pasts_;
   metadata::Image::Configs pasts_settings_;
   base::Instant pasts_until_;
   // The number of past_of() lookups in progress.
   int looks_ = 0;
-  // The producers in `pasts_` about which the source of a running switchover has already been
-  // asked.
+  // The producers in `pasts_` about which this broker has already asked the source cluster, during
+  // a switchover that is still running.
   std::set<base::ProducerId> announced_;
   // The number of ask_source() calls in progress.
   int questions_ = 0;

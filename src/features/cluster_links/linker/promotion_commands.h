@@ -15,8 +15,8 @@ namespace moldau::linker {
 
 // The results of the checks that a switchover runs before it changes anything.
 struct SwitchoverFindings {
-  // True if the source was checked. The command goes on without that check only if no topic remains
-  // to be fenced at the source.
+  // True if the source cluster was checked. The command goes on without that check only if no topic
+  // at the source still has to be fenced, that is, made to reject writes.
   bool looked = false;
   // The mirror topics that the command covers.
   std::vector<base::TopicName> topics;
@@ -26,11 +26,11 @@ struct SwitchoverFindings {
   std::vector<links::Remark> left_out;
   // The topics whose logs were read completely from disk to look for damage (read_back.h).
   std::vector<base::TopicName> read_back;
-  // For a source that cannot be fenced (Apache Kafka), its end offsets, which were seen not to
-  // move.
+  // For a source that cannot be made to reject writes (Apache Kafka), the end offsets of its
+  // topics. The checks saw that these offsets did not move.
   links::EndsByTopic quiet;
-  // The id of the switchover. It is stored in the topics that begin to drain, and ties them
-  // together.
+  // The id of the switchover. It is stored in each topic that enters the phase links::Draining, so
+  // that these topics are promoted together.
   std::string id;
 
   // Returns the error message of the rejected switchover. Call it only if `obstacles` is not empty.
@@ -42,9 +42,9 @@ struct SwitchoverFindings {
 rt::Task<Planned<SwitchoverFindings>> look_before_switchover(
     LocalCluster* local_cluster, const wire::ManageLinkRequest* request);
 
-// Looks in the source of a new link for promoted copies of this cluster's topics. Returns the link
-// settings that order those topics to become mirrors of the copies (links/succession.h). Returns no
-// settings if the source does not respond.
+// Looks in a new link's source cluster for mirrors of this cluster's topics that were promoted
+// (made writable) there. Returns the link settings that order the local topics to become mirrors of
+// the promoted ones (links/succession.h). Returns no settings if the source does not respond.
 rt::Task<config::Values> look_for_copies(LocalCluster* local_cluster, const links::LinkSpec* link,
                                          client::ClusterOptions options);
 

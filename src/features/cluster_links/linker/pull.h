@@ -35,8 +35,8 @@ enum class PullKind : std::uint8_t {
   kTable,
 };
 
-// The state that all links into one partition of a compacted merged topic share. It is valid for
-// one leader epoch.
+// The state that is shared by all links that merge other clusters' records into one partition of a
+// compacted topic. It is valid only for the leader epoch `epoch`.
 struct Table {
   Table(rt::Loop& loop, base::LeaderEpoch of, base::SipKey secret)
       : epoch(of), turn(loop), window(std::make_shared<links::VersionWindow>(secret)) {}
@@ -61,30 +61,34 @@ struct PullTarget {
   base::TopicId source_id;
   // For a side topic, the offset at which copying begins. It is 0 for other topics.
   base::Offset from{0};
-  // For the side topic of a failover, the records beyond the cut that it must save.
+  // For the side topic of a failover, the records to save: those beyond the offset to which the
+  // failover truncates the original partition.
   links::Tail tail;
   // For a merged topic, the stored position in the source's log up to which records are merged.
   links::Checkpoint checkpoint;
-  // For a merged topic, the offsets at which a writer lost records, so that copies may differ
-  // there.
+  // For a merged topic, the range of offsets in which a cluster that wrote the topic has lost
+  // records. Two copies of the topic may have different records at these offsets
+  // (links/disputes.h).
   links::Dispute dispute;
-  // For a merged topic, the offset below which the local log is a mirror of the source's log, from
-  // the time before a promotion.
+  // For a merged topic that was a mirror until it was promoted (made writable), the offset below
+  // which the local log is a copy of the source's log.
   base::Offset mirrored{0};
-  // For a merged topic, the origins (ids of a topic in a cluster) whose batches the source should
-  // have at the offsets at which they were first written.
+  // For a merged topic, a list of origin ids (links::origin_id()), each of which names a topic in a
+  // cluster. The source's log should have the batches that were first written to those topics at
+  // their original offsets.
   std::vector<base::ProducerId> shared_origins;
-  // The partition's copy note as stored in the metadata: where copying began, the source's leader
-  // epochs, skipped ranges, and any stop.
+  // The partition's links::CopyNote as stored in the metadata: where copying began, the source's
+  // leader epochs, the skipped ranges, and why copying has stopped, if it has.
   links::StoredNote stored;
-  // An empty metadata change that is valid only in the topic's current step. Updates of the note
-  // are added to a copy of it.
+  // An empty metadata change that the controller applies only while the topic's state counter
+  // (TopicState::step) keeps its current value. Updates of `stored` are added to a copy of it.
   links::Change change;
   // The number of partitions of the topic.
   std::int64_t partitions = 0;
   // When the mirror last had all records of the cluster that writes the topic; 0 if unknown.
   base::Timestamp synced{0};
-  // The delete.retention.ms of a compacted source, if the mirror's own settings may not show it.
+  // The delete.retention.ms of a compacted source topic. It is set only while the mirror's own
+  // setting may differ from it.
   std::optional<std::int64_t> tombstones_ms;
   // True for a mirror that has its own retention.ms instead of the source's.
   bool is_archive = false;
@@ -107,11 +111,12 @@ struct PullContext {
   links::LinkSpec link;
   PullKind kind;
   broker::PacedLog log;
-  // Starts storing each partition's Pull::wanted note through the controller.
+  // Starts asking the controller to store the pending links::CopyNote (Pull::wanted) of each
+  // partition.
   std::function<void()> store_notes;
 
-  // Returns whether the source is this cluster itself. That is so when a side topic saves diverged
-  // records.
+  // Returns whether the source is this cluster itself. That is so when the puller fills a topic
+  // TOPIC.diverged-N with the records that are about to be truncated from TOPIC.
   [[nodiscard]] bool is_local() const { return link.settings.empty(); }
 };
 
@@ -125,9 +130,11 @@ struct PullError {
   std::string problem;
   // True if `problem` will not go away by itself. The partition is then reported as stopped.
   bool halts = false;
-  // Set if continuing would make the copy wrong. The stop is stored in the partition's note.
+  // Set if continuing would make the copy wrong. It says why, and is stored in the partition's
+  // links::CopyNote.
   std::optional<links::Stop> stop;
-  // A batch from the source that may belong to a diverged log. It starts a PendingCheck.
+  // The header of a fetched batch which suggests that the source's log may have diverged from what
+  // was copied. The puller then examines the source (PendingCheck).
   std::optional<record::BatchHeader> suspect_batch;
 };
 template <class T = void>
@@ -157,7 +164,7 @@ class Sink {
   virtual rt::Task<Pulled<>> take(links::Batches batches, const FetchedData* data) = 0;
   // Decides whether copying may skip a gap: the records below the source's log start offset that
   // were deleted before they were copied. `first` holds the source's first batches. Returns nullopt
-  // if this kind of sink has no reason of its own, and the retention settings then decide.
+  // if the sink leaves the decision to the topic's retention settings.
   virtual rt::Task<Pulled<std::optional<bool>>> can_pass_gap(storage::Log* log,
                                                              const links::Batches* first) = 0;
   virtual void report(const broker::Partition& partition, links::PullReport& told) = 0;
@@ -167,7 +174,7 @@ class Sink {
 // that the source still has the last copied batch. The puller decides from this whether to resume
 // or stop.
 struct PendingCheck {
-  // The source's leader that responded to that fetch.
+  // The source's leader that responded to the fetch which raised the doubt.
   base::BrokerId leader{-1};
   // The first fetched batch, and the source's log start, log end and epoch end offsets.
   links::SourcePartitionInfo shown;
@@ -178,14 +185,15 @@ struct PendingCheck {
   // records that were not copied.
   //
   // The offset at which the source itself began as a mirror. It never had the records below.
-  base::Offset began{0};  // a source that began as a mirror never had the records below
-  // The offset up to which the source has merged this cluster's log.
+  base::Offset began{0};
+  // The offset in the local partition up to which the source cluster's own link, in the other
+  // direction, has merged its records.
   base::Offset merged{0};
   // For a Kafka Streams repartition topic, the lowest offset that the source's groups have
   // committed. It is -1 for other topics, and if the application's own group has no offset.
   base::Offset processed{-1};
   links::ExpiryFacts expiry;
-  // Why some of these facts could not be obtained, or an empty string.
+  // Why the source's retention.ms or committed offsets could not be obtained, or an empty string.
   std::string problem;
 };
 
@@ -210,41 +218,48 @@ struct Pull {
   [[nodiscard]] broker::Partition* writable() const;
   [[nodiscard]] Pulled<> append(broker::Partition& partition,
                                 std::vector<record::StoredBatch> batches);
-  // Records that the source is copied up to the batch `to`, and moves `cursor` to its end.
+  // Records that the source's log is copied up to and including the batch `to`, and moves `cursor`
+  // to the end of that batch.
   void advance(const links::BatchFingerprint& to);
-  // Starts a new proof by moving `cursor` back into the last copied batch, if that batch is known.
+  // Starts a new check that the source still has the last copied batch. If that batch is known,
+  // `cursor` moves back into it, so that the next fetch returns it again.
   void begin_proof();
-  // Returns whether a merge would resume at a bare offset, with no known batch to compare there. An
-  // example is an offset taken from the topic's promotion history.
+  // Returns whether a merge would resume at an offset for which it knows no batch to compare with
+  // the source's log. An example is an offset taken from the topic's promotion history.
   [[nodiscard]] bool presumes() const;
-  // Returns the verdict of the rollback check, or kKept if no check covers the last copied batch.
+  // Returns whether the source's metadata was rolled back, according to the RollbackCheck in
+  // `past`. Returns kKept if no check covers the leader epoch of the last copied batch.
   [[nodiscard]] links::SourcePast past_verdict() const;
-  // Ends the proof with the result `found`. Returns an error instead while the partition has a
+  // Ends the check that the source still has the last copied batch, with the result `found`, so
+  // that copying can continue. Returns an error instead while the partition's links::CopyNote has a
   // stop.
   [[nodiscard]] Pulled<> go_on(links::Continuity found);
 
-  // Returns the partition's note, including changes that are not stored yet. A stop or a skipped
-  // range takes effect only once the note has come back in the metadata, so a new leader knows
-  // everything that this one did.
+  // Returns the partition's links::CopyNote, including changes that are not stored yet. A stop or a
+  // skipped range takes effect only once the metadata contains it, so the partition's next leader
+  // knows of every one on which this broker has acted.
   [[nodiscard]] const links::CopyNote& intended() const {
     return wanted ? *wanted : target.stored.note;
   }
-  // Asks the controller, in the background, to store `note` as the partition's note.
+  // Asks the controller, in the background, to store `note` in the metadata in place of the
+  // partition's current one.
   void want(links::CopyNote note);
   void take_note(const links::StoredNote& stored);
   void note_epochs(const links::Batches& batches);
-  // Updates the position in the source's metadata log that the note keeps for later rollback
-  // checks. Call it after the proof, and before the batches are appended.
+  // Updates CopyNote::witness, the position in the source's metadata log by which the link can
+  // later detect a rollback of that log. Call it after the source has shown that it still has the
+  // last copied batch, and before `batches` are appended.
   void note_witness(const links::Batches& batches);
-  // Saves the last copied batch's fingerprint in the note if retention has emptied the local log.
+  // Saves the last copied batch's fingerprint in the partition's links::CopyNote if retention has
+  // emptied the local log. The next leader could not read that batch from the log.
   void note_last_batch();
 
   PullContext* context = nullptr;
   std::unique_ptr<Sink> sink;
   PullTarget target;
   bool prepared = false;
-  // The value of Partition::tails_lost() when this object was prepared. If that count changes, the
-  // copy position must be determined again.
+  // The value of Partition::tails_lost() when this object was prepared. That count grows when the
+  // partition loses appends to a full disk, and the copy position must then be determined again.
   std::uint32_t tails_lost = 0;
   // True once the puller has replaced this object, or has stopped copying the partition.
   bool dropped = false;
@@ -264,7 +279,8 @@ struct Pull {
   links::BatchFingerprint last;
   // True until the source has shown that it still has `last`.
   bool proving = true;
-  // The connection on which the proof was made. A new connection needs a new proof.
+  // The connection on which the source has shown that it still has `last`. On a new connection it
+  // has to show that again.
   std::weak_ptr<client::Channel> channel;
   std::optional<RollbackCheck> past;
   // True while a PendingCheck is being resolved. The partition is left out of fetches meanwhile.
@@ -272,22 +288,23 @@ struct Pull {
   PendingCheck check;
   // The number of failed attempts to learn why the source has deleted records.
   int gap_failures = 0;
-  // The note that should replace the stored one; unset if no change is needed.
+  // The CopyNote that should replace the one in the metadata; unset if no change is needed.
   std::optional<links::CopyNote> wanted;
-  // The note that was last sent to the controller.
+  // The CopyNote that was last sent to the controller.
   std::optional<links::CopyNote> sent;
   // When the partition last had all records of its source; 0 if not yet.
   base::Timestamp complete_at{0};
-  // The bare offset (see presumes()) from which a merge has moved back to a batch that both logs
-  // share, or 0. The local log may already have any source batch below this offset.
+  // The offset at which a merge would have resumed unverified (see presumes()), before it moved
+  // back to a batch that both logs share; otherwise 0. The local log may already have any source
+  // batch below this offset.
   base::Offset presumed{0};
   // Flow control: the high watermark must reach this offset before much more is appended.
   base::Offset flow_mark{0};
   std::size_t bytes_since_mark = 0;
 
   base::Offset source_start{-1};
-  // A log start offset of the source that was checked, and from which the source has no older
-  // records than those the link has copied; -1 if there is none.
+  // The source's log start offset at the time when a fetch showed that the source has no records
+  // older than those that the link has copied; -1 if no fetch has shown that.
   base::Offset empty_start{-1};
   base::Offset source_end{-1};
   base::Instant heard_at;

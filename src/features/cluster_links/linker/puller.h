@@ -19,8 +19,8 @@ class LocalCluster;
 
 class Puller {
  public:
-  // If `link` has no settings, the puller copies from this cluster itself, to save diverged
-  // records.
+  // If `link` has no settings, the puller copies from this cluster itself: it saves records that
+  // are about to be truncated in a topic TOPIC.diverged-N.
   Puller(broker::ReplicaManager& replicas, LocalCluster& local_cluster, LocalClient& own,
          links::LinkSpec link, PullKind kind, std::string region);
 
@@ -84,8 +84,8 @@ class Puller {
   rt::Task<bool> settle(PullRef pull);
 
   // puller_fetch.cc
-  // Runs a "lane": the task that fetches from one source leader for as long as it leads any
-  // partition of this puller.
+  // Fetches from the source broker `leader` for as long as that broker leads any partition of this
+  // puller. Such a task is called a lane.
   rt::Task<> run_lane(base::BrokerId leader);
   [[nodiscard]] wire::FetchRequest request_for(const std::vector<PullRef>& pulls,
                                                const client::Channel& channel,
@@ -95,7 +95,7 @@ class Puller {
 
   PullContext context_;
   rt::Loop* loop_;
-  // This object belongs to event loop 0.
+  // The object that this points to belongs to event loop 0, which need not be the puller's loop.
   LocalCluster* local_cluster_;
   std::int64_t fetch_bytes_max_ = INT64_MAX;
   rt::Semaphore* large_turns_ = nullptr;

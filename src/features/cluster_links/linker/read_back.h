@@ -35,7 +35,7 @@ class ReadBack {
   std::set<base::TopicIdPartition> waiting_;
   std::map<base::TopicIdPartition, Read> done_;
   base::Instant deadline_;
-  // How many more reads may begin even if `deadline_` has passed.
+  // How many more calls of Log::read() may be made even if `deadline_` has passed.
   std::int64_t sure_reads_ = 0;
 };
 

@@ -45,9 +45,9 @@ class ShareCopier {
                                        GroupHere here);
 
   ShareGroups groups_;
-  // For every share group, the offsets from which it has received all records of the mirrors. The
-  // link's stored settings keep them only for groups that are consuming here, since the offsets of
-  // the others change with every copy.
+  // For every share group and mirror partition, the offset from which on the group has received all
+  // records. The link's stored settings keep these offsets only for groups that are consuming in
+  // this cluster, since those of other groups change with every call of copy().
   std::map<base::GroupId, links::ShareBeginnings> began_;
 };
 

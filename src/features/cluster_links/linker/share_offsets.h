@@ -41,8 +41,9 @@ rt::Task<client::ClientResult<ShareGroups>> read_share_groups(client::Cluster* c
 rt::Task<wire::ErrorCode> set_share_starts(client::Cluster* own, base::GroupId group,
                                            base::BrokerId coordinator, ShareStarts starts);
 
-// Lowers every share group start offset that exceeds `ends` to that end. Returns an error message
-// for each topic in which some share group may still start beyond the end.
+// Lowers each share group's start offset in a partition to that partition's offset in `ends`, if it
+// is higher. Returns an error message for each topic in which some share group may still start
+// beyond `ends`.
 rt::Task<std::map<base::TopicName, std::string>> cap_share_starts(client::Cluster* own,
                                                                   links::EndsByTopic ends);
 

@@ -12,16 +12,18 @@ namespace moldau::linker {
 // partition's PendingCheck. A few requests cover all the partitions.
 rt::Task<> ask_about_gaps(client::Cluster* source, std::string own_cluster_id,
                           std::vector<PullRef> pulls);
-// Decides what a partition does at a gap. The result holds a stop if records were lost. Otherwise
-// it makes the partition retry, after the gap if that may be skipped.
+// Decides what a partition does at a gap, a range that the source deleted before it was copied. If
+// records were lost, the result has a links::Stop, which stops the copying. Otherwise the result
+// makes the partition retry; if the gap may be skipped, the retry begins after it.
 rt::Task<PullError> meet_gap(client::Cluster* source, PullRef pull, storage::Log* log);
 
 // Returns whether the source may have records below the offset at which the link began to copy, as
 // can happen after a restore. Such records cannot be inserted before those already copied. They
 // count as skipped, so that no command claims that this cluster has them.
 [[nodiscard]] bool may_lack_oldest(const Pull& pull);
-// Checks whether the source really has such older records, and if so adds them to the skipped
-// ranges in the partition's note.
+// Call it if may_lack_oldest(). It fetches from the source to see whether that really has records
+// below the offset at which the link began to copy. If so, it adds their range to the skipped
+// ranges in the partition's links::CopyNote.
 rt::Task<Pulled<>> note_oldest(client::Cluster* source, PullRef pull);
 
 // Periodically advances the log start offsets of mirrored Kafka Streams repartition topics to those

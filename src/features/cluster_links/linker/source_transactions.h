@@ -20,8 +20,8 @@ struct TransactionQuestion {
   // True if the producer has requested a commit. Otherwise its transaction is aborted.
   bool commits = false;
   // True if the switchover has yet to copy the groups' offsets. If false, a transaction with
-  // pending offsets is aborted even if `commits` is set, and the application repeats its work. It
-  // would otherwise believe that offsets are committed which this cluster never receives.
+  // pending offsets is aborted even if `commits` is set, and the application repeats its work. A
+  // commit would make the application rely on offsets that this cluster never receives.
   bool copies_offsets = false;
   // True to end the transaction without bumping the producer epoch. Set it only if the producer has
   // itself asked to end the transaction. Any other producer might return to the source and commit

@@ -16,15 +16,18 @@ class StateCarrier {
  public:
   explicit StateCarrier(LocalCluster& local_cluster) : local_cluster_(&local_cluster) {}
 
-  // Copies whatever is due; the link's manager calls it in every round. `checks` means that a
-  // switchover is running its checks, so everything is read again. `busy` means that a switchover
-  // is waiting for the round, so copies are made less often.
+  // Copies the share group offsets and the group settings, each if its pause since the last copy
+  // has passed. The link's manager calls it in every round. `checks` means that a switchover is
+  // running its checks, so everything is read again. `busy` means that a switchover is waiting for
+  // the round, so the pauses are longer.
   rt::Task<> carry(client::Cluster* source, links::LinkSpec link, const MirroredTopics* topics,
                    bool checks, bool busy);
   void note_retention(const base::TopicName& topic, std::vector<std::string> remarks);
-  // Returns the combined results for `topic`, as of the last time it was a mirror.
+  // Returns all errors, uncopied groups and remarks that were found for `topic`. A promoted topic
+  // keeps those from the last time that it was a mirror.
   [[nodiscard]] Carried of(const base::TopicName& topic) const;
-  // Adds the results for the topic that `note` names to `note`.
+  // Adds the errors, uncopied groups and remarks of the topic `note.name` to `note`, which is the
+  // status that the link's manager reports for that topic.
   void add_to_note(links::TopicNote& note) const;
   // Forgets every topic for whose name `keeps` returns false.
   template <class Keeps>

@@ -1,6 +1,7 @@
-// A link's ledger is the bookkeeping that it stores in its own settings, ledger.*. This part
-// records hashes of the source cluster's ACLs, quotas and users (the items), and changes atomically
-// with the local items. The code does no I/O and runs on any thread.
+// A link's ledger is the bookkeeping that it stores in its own settings, ledger.*. This file has
+// the part that records hashes of the source cluster's ACLs, quotas and users (the items). That
+// part is updated atomically with this cluster's own items. The code does no I/O and runs on any
+// thread.
 #pragma once
 
 #include <cstddef>
@@ -16,10 +17,11 @@
 
 namespace moldau::links {
 
-// The most items of each kind that a source cluster may have. With this limit, each page of the
-// ledger fits into one setting.
+// The most ACLs, the most quotas and the most users that a source cluster may have. The link
+// spreads their hashes over several settings (pages), and with this limit each page fits into one.
 inline constexpr std::size_t kAccessItemsMax = 100'000;
-// This link setting holds the id of the source cluster that the ledger describes.
+// This link setting holds the id of the source cluster whose ACLs, quotas and users the link's
+// ledger.* settings describe.
 inline constexpr std::string_view kLedgerSourceSetting = "ledger.source";
 
 // A hash of what identifies an item, such as a user's name.
@@ -65,23 +67,26 @@ using Ledger = std::map<AccessId, LedgerEntry>;
 
 // Returns the key of the link setting (the page) that holds the item's entry.
 [[nodiscard]] std::string ledger_page(metadata::AccessKind kind, AccessId id);
-// These two convert between a page's value and the entries in it.
+// These two convert between the value of a link setting named by ledger_page() and the entries in
+// it.
 [[nodiscard]] Ledger page_entries(std::string_view value);
 [[nodiscard]] std::string page_value(const Ledger& entries);
 
-// Returns the link's ledger.* settings, except those of its stored cut.
+// Returns the link's ledger.* settings, except those that hold the end offsets for a failover
+// (stored_cut.h).
 [[nodiscard]] config::Values ledger_settings(const metadata::Image& image, std::string_view link);
 [[nodiscard]] Ledger ledger_in(const config::Values& settings, metadata::AccessKind kind);
 // Returns the key of the link setting that holds MetadataPast::mark(), the position in the source's
 // metadata log at which the items were read (access_mark.h).
 [[nodiscard]] std::string mark_setting(metadata::AccessKind kind);
-// Returns the key of the link setting that holds QuorumReach::mark().
+// Returns the key of the link setting that holds QuorumReach::mark(), the end of the source's
+// metadata log according to DescribeQuorum (access_mark.h).
 [[nodiscard]] std::string reach_setting(metadata::AccessKind kind);
 // Returns the item versions that the source had when the link found that its metadata was rolled
 // back. The link does not copy these versions.
 [[nodiscard]] Ledger outdated_in(const config::Values& settings, metadata::AccessKind kind);
-// Returns the settings that must change in order to store `outdated`. An empty value means that the
-// setting has to be removed.
+// Returns the link settings that must change so that outdated_in() returns `outdated`. An empty
+// value means that the setting has to be removed.
 [[nodiscard]] config::Values outdated_pages(const config::Values& settings,
                                             metadata::AccessKind kind, const Ledger& outdated);
 // Returns the entries of the items that this cluster's links have copied from the cluster

@@ -1,8 +1,8 @@
 // Detects whether a source cluster's metadata was rolled back, as by a restore, since a link copied
-// its ACLs, quotas or users. With those the source sends a mark, which is a position in its
+// its ACLs, quotas or users. With these the source sends a mark, which is a position in its
 // metadata log. The link stores the mark and includes it in each request. A cluster that restarts
-// on older disks begins a new epoch below that position. The code does no I/O and runs on any
-// thread.
+// on older disks begins a new leader epoch of its metadata log below that position, which reveals
+// the rollback. The code does no I/O and runs on any thread.
 #pragma once
 
 #include <cstdint>
@@ -51,8 +51,9 @@ struct QuorumReach {
 
   // Returns the position as "EPOCH:END;CLUSTER-ID". The format must not change.
   [[nodiscard]] std::string mark() const;
-  // Returns a position that the log never reaches. A link stores it to remember a rollback on which
-  // it cannot act yet.
+  // Returns a position that the metadata log never reaches, so that later checks still find a
+  // rollback. A link stores it if it has detected a rollback while it may not change local ACLs,
+  // quotas or users.
   [[nodiscard]] std::string mark_of_loss() const;
   [[nodiscard]] SourcePast judge(std::string_view mark) const;
 };

@@ -23,7 +23,8 @@ inline constexpr std::size_t kConflictsNamedMax = 50;
 // The order in which changes are applied. It ensures that no intermediate state allows an action
 // that both the old and the new rules forbid.
 enum class AccessStage : std::uint8_t {
-  // Updates only the ledger, and changes no item.
+  // Updates only the link's record of the source's items (access_ledger.h), and changes no ACL,
+  // quota or user.
   kLedger,
   // Deletes users, or changes their passwords.
   kOldUsers,
@@ -59,13 +60,15 @@ struct AccessSituation {
   Ledger taken;
   // The users that this cluster's own configuration names. The link never changes them.
   std::set<AccessId> reserved;
-  // True if `taken` describes an earlier cluster that had this cluster's id.
+  // True if this cluster was set up from scratch under the id of an earlier cluster, so that the
+  // items in `taken` were copied from that earlier cluster.
   bool anew = false;
-  // If false, the plan updates only the ledger, and changes no item.
+  // If false, the plan updates only `ledger`, and changes no local ACL, quota or user.
   bool follows = true;
   // True if the source's metadata was rolled back, so that its differences do not count as changes.
   bool gone_back = false;
-  // AccessPlan::outdated of the previous plan.
+  // The item versions of the source that the link does not copy, because the source had them when
+  // its metadata was found rolled back. This is AccessPlan::outdated of the previous plan.
   Ledger outdated = {};
   // If this cluster was restored from another cluster's tiered storage, the items that the source
   // had copied from that cluster. Otherwise it is std::nullopt.
@@ -89,20 +92,21 @@ struct AccessPlan {
 
 [[nodiscard]] AccessPlan plan_access(const AccessSituation& situation);
 
-// Reports whether this cluster has copies of the source's items that no ledger records, as after a
-// link was deleted. It looks at users, because a user's salt is random and only a copy has the same
-// bytes.
+// Reports whether this cluster has copies of the source's users that are not recorded as copied, as
+// happens after a link was deleted. Users show this better than ACLs or quotas do, because a user's
+// salt is random and only a copy has the same bytes.
 [[nodiscard]] bool has_unknown_copies(const AccessSituation& of_users);
 
-// Returns a change that applies all of the steps atomically. The controller accepts it only if the
-// link still has the same source and the same ledger pages.
+// Returns a change that applies all of the steps atomically. `ledger` holds the link's ledger.*
+// settings. The controller accepts the change only if the link still has the same source, and the
+// ledger.* settings that the steps rewrite are still as in `ledger`.
 [[nodiscard]] Change access_change(const LinkSpec& link, const config::Values& ledger,
                                    std::string_view source_cluster_id,
                                    std::span<const AccessStep> steps);
 
-// Returns a change that stores `past`, the settings with the source's metadata positions and the
-// outdated items. It has the same conditions as access_change(). An empty value removes its
-// setting.
+// Returns a change that stores the link settings in `past`, which hold positions in the source's
+// metadata log (access_mark.h) and AccessPlan::outdated. An empty value removes its setting. The
+// controller accepts the change under the same conditions as that of access_change().
 [[nodiscard]] Change past_change(const LinkSpec& link, const config::Values& ledger,
                                  std::string_view source_cluster_id, const config::Values& past);
 

@@ -13,8 +13,8 @@
 
 namespace moldau::links {
 
-// This link setting holds the local topic ids of the witness mirrors, separated by commas. The
-// format must not change.
+// This link setting holds the local topic ids, separated by commas, of the mirrors by which the
+// link recognizes its source cluster. The format must not change.
 inline constexpr std::string_view kLedgerWitnessesSetting = "ledger.topics";
 
 struct SourceIdentityCheck {
@@ -23,8 +23,8 @@ struct SourceIdentityCheck {
   // Says why the source may be a different cluster although topics are mirrored; empty if nothing
   // suggests that.
   std::string doubt;
-  // The new value of kLedgerWitnessesSetting, to be stored if the link follows this source. It is
-  // std::nullopt if the stored value needs no change.
+  // The new value of kLedgerWitnessesSetting, to be stored if the link applies this source's ACLs
+  // and users. It is std::nullopt if the stored value needs no change.
   std::optional<std::string> witnesses;
 };
 
@@ -37,8 +37,8 @@ struct SourceIdentityCheck {
     std::string_view witnesses, bool same_id);
 
 // Reports whether this cluster was set up from scratch under the id of a cluster that wrote the
-// link's topics. The items that the source has copied from that id then came from the predecessor,
-// and their absence here is not a revocation.
+// link's topics. The ACLs, quotas and users that the source has copied from that id then came from
+// the earlier cluster, so their absence here does not mean that they were revoked.
 [[nodiscard]] bool replaces_a_writer(const metadata::Image& image, std::string_view link,
                                      std::string_view own_id, std::string_view source_id);
 

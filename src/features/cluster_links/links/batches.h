@@ -48,8 +48,9 @@ void keep_committed(Batches& batches, std::vector<AbortedFrom> aborted);
 // start over.
 [[nodiscard]] base::ProducerId origin_id(std::string_view cluster_id, const base::TopicId& topic);
 
-// Returns where the batch was first written. `holder` is the origin id of the log that contains the
-// batch, and applies unless the batch was imported from another cluster.
+// Returns the topic and offsets at which the batch was first written. `holder` is the origin_id()
+// of the topic that contains the batch. It is the result's id unless a link has merged the batch
+// into that topic from another cluster.
 [[nodiscard]] record::Origin origin_of(const record::BatchHeader& header, base::ProducerId holder);
 
 // Returns the batch as a merged topic stores it at `offset`, with `origin` in its header. Its

@@ -16,14 +16,16 @@
 
 namespace moldau::links {
 
-// Returns the checkpoint of each partition. A broker of an older release advances only
-// Peer::checkpoint, and the result then has just that offset and the count of rejoins.
+// Returns, for each partition, how far the link has merged `peer`, the topic in the other cluster.
+// A broker of an older release advances only the offsets in Peer::checkpoint. The result then has
+// just that offset and Checkpoint::rejoins.
 [[nodiscard]] std::vector<Checkpoint> checkpoints_of(const LocalTopic& topic, const Peer& peer);
 
-// Returns the checkpoint at which a new leader resumes the merge. `own_end` is the offset at which
-// Checkpoint::own_epoch ends in the leader's log. If that is too low, because an unclean election
-// has lost imported records, or if a rejoin came after `stored`, the merge resumes at the last
-// rejoin point, or else at offset 0.
+// Returns the checkpoint at which a new leader resumes the merge, which is normally `stored`.
+// `own_end` is the offset at which Checkpoint::own_epoch ends in the leader's log. If it is below
+// `stored.own_end`, an unclean election has lost merged records. In that case, or if the link has
+// rejoined a source that lost records (CopyNote::Rejoined) since `stored`, the merge resumes where
+// the last rejoin did, or at offset 0 if there was none.
 [[nodiscard]] Checkpoint resume_from(const Checkpoint& stored, const CopyNote& note,
                                      base::Offset own_end);
 

@@ -19,7 +19,8 @@
 
 namespace moldau::links {
 
-// The largest number that is stored, chosen so that the sum of two cannot overflow.
+// The largest number that numbers_text() stores in a setting, chosen so that the sum of two cannot
+// overflow.
 inline constexpr std::int64_t kStoredNumberMax = std::numeric_limits<std::int64_t>::max() / 2;
 
 // The offset up to which a source partition is copied, with the properties that identify the batch
@@ -39,10 +40,11 @@ struct BatchFingerprint {
   // Returns the fingerprint of a batch, given its header as the source stores it.
   [[nodiscard]] static BatchFingerprint of(const record::BatchHeader& header);
   // Returns the fingerprint of a batch that the source's clients wrote, from the few properties
-  // that survive its import into a merged topic.
+  // that are kept when a link appends (imports) the batch to a merged topic.
   [[nodiscard]] static BatchFingerprint of_import(base::Offset end, std::int64_t span,
                                                   base::Timestamp time);
-  // Returns the fingerprint of the source's original batch, given the header of its imported copy.
+  // Returns the fingerprint of the source's original batch, given the header of the copy that a
+  // link has appended to a merged topic.
   [[nodiscard]] static BatchFingerprint of_import(const record::BatchHeader& header);
 
   // Reports whether the fingerprint has more than an offset, so that it can be compared with the
@@ -72,7 +74,8 @@ struct SourcePartitionInfo {
   base::LeaderEpoch leader_epoch{-1};
   // The offset at which the last copied batch's leader epoch ends at the source.
   base::Offset epoch_end{-1};
-  // Whether the source's metadata was rolled back since the link copied from that leader epoch.
+  // Whether the source's metadata was rolled back since the link copied batches of the last copied
+  // batch's leader epoch.
   SourcePast past = SourcePast::kKept;
 };
 

@@ -1,6 +1,6 @@
 // The links' hooks in the controller. They record the deletion of a linked topic, so that no link
-// creates the topic again. They also record when such a topic is forked, and when its compaction is
-// turned off. The code does no I/O and runs on any thread.
+// creates the topic again. They also record when a new topic is created with such a topic's records
+// (a fork), and when its compaction is turned off. The code does no I/O and runs on any thread.
 #pragma once
 
 #include <cstddef>
@@ -11,9 +11,9 @@
 
 namespace moldau::links {
 
-// These limit the records of deleted topics: their number in the cluster, their number for one
-// topic name, and the size of a link's list of deleted mirrors. The oldest entries are dropped
-// first.
+// These limit what the metadata remembers of deleted topics: the number of deletions in the
+// cluster, their number for one topic name, and the size of a link's list of deleted mirrors. The
+// oldest entries are dropped first.
 inline constexpr std::size_t kDeletionNotesMax = 10'000;
 inline constexpr std::size_t kDeletionNotesOfNameMax = 8;
 inline constexpr std::size_t kDeletedMirrorsBytesMax = 32'000;

@@ -19,7 +19,8 @@ namespace moldau::links {
 
 inline constexpr std::size_t kPendingCutsMax = 16;
 
-// A cut that the link has received from its source.
+// A cut, a set of end offsets that splits no transaction, that the link has received from its
+// source.
 struct SourceCut {
   // The time of the cut, by this cluster's clock.
   base::Timestamp time;
@@ -50,7 +51,8 @@ struct CutScope {
   std::map<base::TopicId, std::string> wanted;
   // The source's ids of the topics that match the link's pattern but are not in `wanted`.
   std::vector<base::TopicId> skipped;
-  // The initial cuts of the topics that become mirrors in this round.
+  // The initial cuts of the topics that become mirrors in this round: an empty one for a new topic,
+  // and the offsets Saving::boundary for an existing topic that fails back.
   TopicCuts beginning;
   // The topics in `wanted` whose state is stopped or refused.
   std::set<base::TopicId> halted;
@@ -62,28 +64,32 @@ struct CutScope {
                                    const std::map<base::TopicName, Plan>& plans);
 };
 
-// Removes from `cuts` the entries that do not apply to a mirror of the link, and never will again.
+// Removes from `cuts`, the link's stored end offsets for a failover, the entries that do not apply
+// to a mirror of the link, and never will again.
 void sweep_cuts(TopicCuts& cuts, const metadata::Image& image, const LinkSpec& link,
                 const CutScope& scope);
 
 struct CutProgress {
   // The number of pending cuts, counted from the oldest, that the mirrors have reached or passed.
   std::size_t reached = 0;
-  // True if a new mirror has yet to reach the last of those cuts, which must therefore stay
-  // pending.
+  // True if a new mirror has yet to reach the newest of the cuts that `reached` counts. That cut
+  // must therefore stay pending.
   bool keeps_last = false;
   // Says why the mirrors have not reached the next pending cut; empty if there is none.
   std::string obstacle;
 };
 
-// Advances `cuts` to the newest pending cut that the mirrors have reached.
+// Advances `cuts`, the end offsets that a failover would use, to the newest cut in `pending` that
+// the mirrors have reached.
 [[nodiscard]] CutProgress advance_cuts(TopicCuts& cuts, const Situation& situation,
                                        const LinkSpec& link, const CutScope& scope,
                                        const std::vector<SourceCut>& pending);
 
 // The end offsets that the mirrors must reach before the link copies group offsets that were
-// committed outside of transactions. Such a group's output may be in any topic, so all mirrors must
-// reach the ends of a later cut. That is a stricter condition than the one for storing that cut.
+// committed outside of transactions. Such a group may have written its output to any topic, so all
+// mirrors must reach the end offsets of a SourceCut that was taken after the commit. That is
+// stricter than the condition for storing that cut, which needs only the records that transactions
+// depend on.
 struct AwaitedEnds {
   // End offsets by the source's topic id.
   using Ends = std::map<base::TopicId, Offsets>;
@@ -96,18 +102,20 @@ struct AwaitedEnds {
   // Lowers each end offset to the one in `later`, because a source that has lost records may never
   // reach the old ends again.
   void lower_to(const AwaitedEnds& later);
-  // Moves the end offsets that the mirrors have reached into `reached`. For a partition without a
-  // local leader, `reached` stands in for the high watermark. Returns why other ends are still
-  // awaited, or an empty string if none is.
+  // Moves each topic whose end offsets its mirror has reached from `ends` into `reached`. For a
+  // partition without a local leader, the offset already in `reached` stands in for the high
+  // watermark. Returns what the link still waits for, or an empty string if `ends` is now empty.
   [[nodiscard]] std::string advance(const Situation& situation, const LinkSpec& link,
                                     const CutScope& scope, Ends& reached);
 };
 
-// Returns the stored cut of exactly those `topics` that are mirrors, for a link or a backup that
-// copies them in turn.
+// Returns the end offsets that links have stored for a failover of those `topics` that are mirrors,
+// and leaves the other topics out. The result is for a further link, or a backup, that copies these
+// mirrors.
 [[nodiscard]] wire::Cut cut_of_mirrors(const Situation& situation,
                                        const std::vector<base::TopicId>& topics);
-// Adds the state of the stored cut to a link's entry in a DescribeLinks response.
+// Adds the state of the link's stored cut (the end offsets for a failover) to its entry in a
+// DescribeLinks response: the cut's age, any problem, and which topics are at or beyond it.
 void describe_cut(wire::DescribeLinksResponse::Link& told, const Situation& situation);
 
 }  // namespace moldau::links

@@ -39,8 +39,9 @@ using EndsByTopic = std::map<base::TopicName, Offsets>;
 // word that --copy uses for them.
 [[nodiscard]] std::string access_trouble(const std::string& kind, const std::string& problem);
 
-// Marks the topic as stopped in `note`, with an explanation, if the mirror gets no new records
-// because the writer upstream of it is fenced for another cluster.
+// Marks the topic as stopped in the status `note`, with an explanation, if the mirror gets no new
+// records because its source, or a topic further upstream, rejects writes: another cluster is
+// taking that topic over, or has done so.
 void report_if_stale(TopicNote& note, const LocalTopic& mirror);
 
 }  // namespace moldau::links

@@ -1,7 +1,7 @@
-// Where a topic's writer has lost records, its copies may have either the old or the new records at
-// the same offsets. Those offsets are called disputed. A merge without compaction cannot tell from
-// such an offset whether it already has a batch, so it searches its own log for the batch. The code
-// does no I/O and runs on any loop.
+// If the cluster that writes a topic has lost records and reused their offsets, copies of the topic
+// may have either the old or the new records there. Those offsets are called disputed. A link that
+// merges a topic without compaction cannot tell from such an offset whether it already has a batch,
+// so it searches the local log for the batch. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <cstddef>
@@ -19,20 +19,23 @@ namespace moldau::links {
 // fetch. For more, the log is scanned again.
 inline constexpr std::size_t kHeldBatchesMax = 50'000;
 
-// Adds to `next`, as disputed, the ranges in which the link has stopped because its source lost
-// records.
+// For each partition in which the link has stopped because its source lost records, records the
+// lost range in `next` as disputed: copies of the topic may have different records at those
+// offsets.
 void note_disputes(TopicState& next, const LocalTopic& topic, std::string_view link);
 
-// An index of the disputed batches that the local log has, whether local clients wrote them or a
-// link imported them from any cluster.
+// An index of the local log's batches that were first written at disputed offsets, which the source
+// has lost and may have reused. It covers both batches that local clients wrote and batches that a
+// link has merged from any cluster.
 class HeldBatches {
  public:
   // Reports whether continuing the scan at scanned_to() will find every batch of `wanted` that the
   // local log has. `wanted` are batches of the source in offset order, and there must be at least
   // one.
   [[nodiscard]] bool covers(const Batches& wanted) const;
-  // Clears the index, and sets it up for the source's batches from `wanted` up to offset `upto`.
-  // Returns the timestamp from whose first record on the local log has to be scanned.
+  // Clears the index, and sets it up for the source's batches from the first of `wanted` up to
+  // offset `upto`. Returns a timestamp; the caller must scan the local log from the first record at
+  // or after it.
   [[nodiscard]] base::Timestamp begin(const Batches& wanted, base::Offset upto);
   // Adds `batches` to the index. They are the local log's next committed batches, up to offset
   // `upto`.

@@ -1,7 +1,7 @@
 // Chooses the leader epochs of a linked topic. A promotion starts a new range of epochs above all
-// that it knows, and a mirror's epochs are at least those of its source. So a consumer's leader
-// epoch identifies the same term (writer period) in every cluster; see config/term_epochs.h. The
-// code does no I/O and runs on any loop.
+// that it knows, and a mirror's epochs are at least those of its source. So in every cluster, a
+// consumer's leader epoch identifies the same term, a period in which one cluster writes the topic;
+// see config/term_epochs.h. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <optional>
@@ -14,8 +14,9 @@ namespace moldau::links {
 // Returns the current leader epoch of each partition.
 [[nodiscard]] std::vector<base::LeaderEpoch> leader_epochs_of(const LocalTopic& topic);
 
-// Adds the new term's first leader epoch to the change that fixes a promoted mirror's end offsets.
-// The abort markers that follow therefore belong to the new term.
+// Adds to `change`, which stores the final end offsets of a mirror that is being promoted, the
+// first leader epoch of the period in which this cluster writes the topic. The abort markers that
+// the promotion appends next therefore belong to that period.
 void begin_epochs(Change& change, const Situation& situation, const LocalTopic& topic,
                   const Offsets& ends);
 // Adds the source's leader epochs to the change that creates its mirror.

@@ -15,11 +15,13 @@ namespace moldau::links {
 // flag, because any prefix of their log is correct.
 void mark_if_table(TopicState& next, const SourceTopic& source);
 
-// Records in a filling mirror's state whether its source is filling too. The end offsets of such a
-// source say nothing about when the mirror is complete.
+// If the mirror `topic` is still making its initial copy (is filling), records in `next` whether
+// its source is a filling mirror too. The end offsets of such a source say nothing about when the
+// mirror is complete.
 void note_source_filling(TopicState& next, const LocalTopic& topic, const SourceTopic& source);
 
-// Returns the mirrors that are filling, are being copied, and have a source that is not filling.
+// Returns the mirrors that are still making their initial copy (are filling), that a link is
+// copying into, and whose source is not filling itself.
 [[nodiscard]] std::vector<LocalTopic> filling_mirrors(const metadata::Image& image
                                                       [[clang::lifetimebound]]);
 

@@ -11,14 +11,15 @@ namespace moldau::links {
 // beyond it.
 [[nodiscard]] bool has_compacted_tail(const LocalTopic& topic, const Reports& reports,
                                       const Offsets& boundary);
-// Reports whether `plan` begins a failback at a boundary beyond which compaction may have reached.
+// Reports whether `plan` begins a failback that truncates the topic at offsets (Saving::boundary)
+// beyond which compaction may have reached.
 [[nodiscard]] bool has_compacted_tail(const LocalTopic& topic, const Reports& reports,
                                       const Plan& plan);
 
 // Returns a change that records that the whole log may be compacted, for a topic that is compacted
-// through a broker default. This is done in advance, because the controller notices the end of
-// compaction only in a topic's own setting. Returns std::nullopt if the topic has its own
-// cleanup.policy or already has that record.
+// through a broker default. This is recorded in advance, because the controller notices that
+// compaction is turned off only if the topic's own cleanup.policy changes. Returns std::nullopt if
+// the topic has its own cleanup.policy, or if its state already says this.
 [[nodiscard]] std::optional<Change> mark_compaction_by_default(const LocalTopic& compacted);
 
 // Returns `plan`. If the plan has no change, and the topic's state does not yet say how far

@@ -16,8 +16,9 @@ namespace moldau::links {
 // application's id is its group id, and the prefix of its internal topics' names.
 [[nodiscard]] bool is_application_of(std::string_view topic, const base::GroupId& group);
 
-// Reports whether a failover to `cut` would make the Streams application resume below
-// `purged_upto`, in records that the source had purged and the mirror has skipped.
+// Reports whether a failover to the end offsets and group offsets in `cut` would make the topic's
+// Kafka Streams application resume below `purged_upto`. The source had purged the records below
+// that offset, and the mirror has skipped them.
 [[nodiscard]] bool reads_purged_records(const TopicCut& cut, std::string_view topic,
                                         std::size_t partition, base::Offset purged_upto);
 

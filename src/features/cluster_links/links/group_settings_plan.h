@@ -15,8 +15,8 @@
 
 namespace moldau::links {
 
-// The most configs that all groups of a source may have together. With this limit, each page of the
-// ledger fits into one setting.
+// The most configs that all groups of a source may have together. The link spreads its record of
+// them over several ledger.* settings (pages), and with this limit each page fits into one.
 inline constexpr std::size_t kGroupSettingsMax = 10'000;
 
 struct GroupSetting {
@@ -40,8 +40,9 @@ class GroupLedger {
                                                   const config::Values& here);
   // Records that this cluster has adopted the source's value of the config.
   void agree(const base::GroupId& group, const GroupSetting& setting);
-  // Returns the change that stores the recorded values, and drops those of configs that were not
-  // compared. Returns std::nullopt if the stored ledger is up to date.
+  // Returns the change that stores the recorded values in the link's ledger.* settings, and drops
+  // the values of configs that compare() has not seen. Returns std::nullopt if those settings are
+  // up to date.
   [[nodiscard]] std::optional<Change> change(const LinkSpec& link) const;
 
  private:

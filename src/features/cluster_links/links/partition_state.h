@@ -44,7 +44,8 @@ struct Stop {
   BatchFingerprint from;
   BatchFingerprint to;
   base::Timestamp time{0};
-  // If the source has lost records, the local offset below which all records from that source lie.
+  // If the source has lost records, the offset in the local log below which all records that were
+  // copied from that source lie.
   base::Offset own_end{0};
   // True if the only evidence of lost records is that the source's metadata was rolled back.
   bool suspected = false;
@@ -62,16 +63,16 @@ struct Skip {
   friend bool operator==(const Skip&, const Skip&) = default;
 };
 
-// A position in the source's metadata log that lies after the election for `epoch`. As long as the
-// source's log still has that position, the source has not reused any of the partition's leader
-// epochs up to `epoch`.
+// A position in the source's metadata log that lies after the election that began the source
+// partition's leader epoch `epoch`. As long as that log still has the position, the source has not
+// reused any of the partition's leader epochs up to `epoch`.
 struct EpochWitness {
   base::LeaderEpoch epoch{-1};
   // The position, as MetadataPast::mark() returns it; empty if none is known.
   std::string mark;
 
-  // Builds the value from the five numbers of a position. Returns the empty value if they are
-  // missing or `epoch` is out of range.
+  // Builds the value from the five numbers in a result of MetadataPast::mark(). Returns the empty
+  // value if `mark` has fewer, or if `epoch` is out of range.
   [[nodiscard]] static EpochWitness of(std::int64_t epoch, std::span<const std::int64_t> mark);
 
   friend bool operator==(const EpochWitness&, const EpochWitness&) = default;
@@ -85,11 +86,13 @@ struct CopyNote {
 
     friend bool operator==(const Epoch&, const Epoch&) = default;
   };
-  // How often a merge has gone back after its source lost records, and where it last resumed.
+  // Describes the rejoins of a merge. In a rejoin, the link goes back in the source's log because
+  // the source has lost records. `count` is their number, and `from` is where the last one resumed.
   struct Rejoined {
     std::int64_t count = 0;
     BatchFingerprint from;
-    // Batches imported below this local offset say nothing about the source's current offsets.
+    // The Stop::own_end of the stop that the last rejoin ended. Batches that were merged below this
+    // local offset say nothing about the source's current offsets.
     base::Offset own_end{0};
 
     friend bool operator==(const Rejoined&, const Rejoined&) = default;
@@ -116,11 +119,12 @@ struct CopyNote {
 
   [[nodiscard]] base::LeaderEpoch epoch_at(base::Offset offset) const;
   void learn_epoch(const record::BatchHeader& header);
-  // Adds the range of `accepted` to `skips`, and clears `stop`. `accepted` must be a kGap or a
-  // kCompacted.
+  // Lets copying pass over the range at which the link has stopped: adds the range of `accepted` to
+  // `skips`, and clears `stop`. The kind of `accepted` must be kGap or kCompacted.
   void skip(const Stop& accepted);
-  // Returns the newest skipped range that was compacted, or an empty Skip if there is none. No
-  // tombstone after that range is older than its `time`.
+  // Returns the newest range in `skips` that the source had compacted before the link copied it, or
+  // an empty Skip if there is none. Its `time` is when the link stopped at the range, and its `to`
+  // was the source's end offset then. So no tombstone after the range is older than `time`.
   [[nodiscard]] Skip compaction_accepted() const;
 
   friend bool operator==(const CopyNote&, const CopyNote&) = default;
@@ -145,13 +149,15 @@ struct StoredNote {
 
 inline constexpr std::size_t kCheckpointsInSetting = 128;
 
-// How far a merge has read one partition of its peer, with the evidence to validate that position.
+// How far a merging link has read one partition of its peer, the topic in the other cluster, with
+// the evidence to validate that position.
 struct Checkpoint {
-  // The number of rejoins before this checkpoint. A rejoin invalidates all earlier checkpoints.
+  // How often the link had gone back because the source lost records (CopyNote::Rejoined) before
+  // this checkpoint. Each such rejoin invalidates all earlier checkpoints.
   std::int64_t rejoins = 0;
   BatchFingerprint last;
-  // The batches imported up to `last` lie below the local offset `own_end`. The local batch that
-  // ends there has the leader epoch `own_epoch`.
+  // The source's batches up to `last` were appended below the local offset `own_end`. The local
+  // batch that ends there has the leader epoch `own_epoch`.
   base::Offset own_end{0};
   base::LeaderEpoch own_epoch{-1};
 
@@ -168,7 +174,8 @@ struct Checkpoint {
 void write_checkpoints(Change& change, const config::Values& settings, const Peer& peer,
                        const std::vector<Checkpoint>& all, std::size_t first);
 
-// Returns the keys of the damaged notes and checkpoints. It allocates nothing for intact ones.
+// Returns the keys of the topic settings that hold a damaged CopyNote or damaged checkpoints. It
+// allocates nothing for intact ones.
 [[nodiscard]] std::vector<std::string> unreadable_of_partitions(const config::Values& settings);
 
 }  // namespace moldau::links

@@ -2,8 +2,8 @@
 // one, and returns at most one change for each topic. So any broker can repeat any step after a
 // crash. docs/reference/links.md describes the states. The code does no I/O and runs on any loop.
 //
-// A visit is a VisitSource request, with which a link registers at a Moldau source, fences it, and
-// reads its topics' link state.
+// A visit is a VisitSource request, with which a link registers at a Moldau source, makes topics
+// there reject writes (fences them), and reads their link state.
 #pragma once
 
 #include <cstdint>
@@ -30,8 +30,9 @@ inline constexpr std::size_t kReadersMax = 32;
 // A compacted mirror that was behind for less than this never counts as having missed tombstones.
 inline constexpr base::Milliseconds64 kTombstoneWindowMin{10'000};
 
-// The id of the term that a switchover begins has the step Fence::attempt plus this number. The
-// term of a failover never has that step.
+// The number of times that TopicState::step grows from the start of a switchover (Fence::attempt)
+// to the value that goes into the id of the new term, the period in which the promoted mirror is
+// written. The id of a term that a failover begins never has that value.
 inline constexpr std::int64_t kStepsOfSwitchover = 2;
 
 // What a link has learned of one topic at its source.
@@ -49,7 +50,7 @@ struct SourceTopic {
   TopicState state;
   bool is_moldau = false;
   // For a mirror's source, the final end offsets, once they cannot move any more. For a merge, the
-  // end offsets that the peer has reported. Otherwise it is empty.
+  // end offsets that the source topic has reported. Otherwise it is empty.
   Offsets ends;
   // The offsets of the first records that are within the source's retention.ms. They are fetched
   // only if needs_starts() is true.
@@ -103,8 +104,8 @@ struct Plan {
 void take_visit(SourceTopic& topic, wire::VisitSourceResponse::Topic& told,
                 const wire::VisitSourceRequest::Topic& asked, const std::string& own_cluster_id,
                 bool merges);
-// Reports whether planning needs SourceTopic::starts: the topic is in a switchover, and its copy
-// may start at a later offset than its source.
+// Reports whether planning needs SourceTopic::starts. That is so if the mirror `topic` is in a
+// switchover, and its log may start at a later offset than its source's.
 [[nodiscard]] bool needs_starts(const LocalTopic& topic, const Reports& reports);
 [[nodiscard]] Plan plan_mirror(const Situation& situation, const LinkSpec& link,
                                const SourceTopic& source);
@@ -120,14 +121,16 @@ void take_visit(SourceTopic& topic, wire::VisitSourceResponse::Topic& told,
 [[nodiscard]] bool is_in_transition(config::LinkState state);
 [[nodiscard]] std::vector<Change> plan_transition(const Situation& situation,
                                                   const LocalTopic& topic, bool compacted);
-// Returns the name of the side topic, TOPIC.diverged-STEP, that keeps the records which the topic
-// truncates after its current step.
+// Returns the name of the side topic, TOPIC.diverged-STEP, in which the records that `topic` is
+// about to truncate are saved. STEP is the current value of the topic's TopicState::step.
 [[nodiscard]] std::string side_topic_name(const LocalTopic& topic);
-// Returns the value of TopicState::tail_of by which a side topic refers to `topic`.
+// Returns the value of TopicState::tail_of by which a topic TOPIC.diverged-N says that it holds the
+// truncated records of `topic`.
 [[nodiscard]] TailOf tail_mark(const LocalTopic& topic);
-// Returns the change that creates the side topic. It is a local mirror of `topic` that starts at
-// `boundary`, or where HistoryState::tails says. So it gets the same bytes at the same offsets,
-// exactly once despite any crash.
+// Returns the change that creates the topic side_topic_name(), which saves the records that `topic`
+// is about to truncate. It is a local mirror of `topic` that starts at `boundary`, or where
+// HistoryState::tails says. Being a mirror, it gets the same bytes at the same offsets, exactly
+// once despite any crash.
 [[nodiscard]] Change create_side_topic(const LocalTopic& topic, const Offsets& boundary);
 // Returns a change that creates the topic `name` with the partition count, replication factor and
 // residency rule of `topic`.
@@ -135,9 +138,10 @@ void take_visit(SourceTopic& topic, wire::VisitSourceResponse::Topic& told,
 
 // --- merge_plan.cc
 
-// Tracks which tombstones of a merged table one peer and this cluster both no longer need. The peer
-// reports how far it has read the local log, and where its own log ends. Once this cluster has read
-// the peer's log to that end, the peer has those tombstones and can send nothing older than them.
+// Tracks which tombstones of a compacted merged topic are no longer needed for one peer, the topic
+// in another cluster. The peer reports how far it has read the local log, and where its own log
+// ends. Once this cluster has read the peer's log to that end, the tombstones that the peer had
+// read can go: the peer has them, and can send no record that is older than they are.
 class Settlement {
  public:
   // Takes the peer's report of how far it has read the local log, and of its own end offsets.
@@ -201,16 +205,21 @@ struct Visitor {
 [[nodiscard]] bool response_needs_ends(const LocalTopic& topic, bool compacted, bool merges);
 void fill_visit_response(const LocalTopic& topic, const Reports& reports,
                          wire::VisitSourceResponse::Topic& answer);
-// Reports whether `moldau link forget` at the source has cancelled that switchover attempt.
+// Reports whether `moldau link forget`, run in the source cluster, has cancelled the switchover
+// that `attempt` identifies. `source` is the state of the source topic.
 [[nodiscard]] bool is_revoked(const TopicState& source, const Fence& attempt);
-// Returns the id of the term that the last switchover cancelled by `moldau link forget` would have
-// begun, or an empty string if there is none.
+// If `moldau link forget` has cancelled a switchover away from the topic `source`, returns the id
+// that the last such switchover would have given its term, the period in which the promoted mirror
+// is written. Otherwise it returns an empty string.
 [[nodiscard]] std::string revoked_term_of(const TopicState& source);
-// Reports whether the promotion history contains revoked_term_of(source). That happens if the
-// mirror was already sealed when the source cancelled the switchover.
+// Reports whether the promotion history `lineage` contains revoked_term_of(source), so that a
+// mirror was promoted by a switchover that the source has cancelled. That happens if the mirror had
+// already stopped copying (the phase Sealing) at the time of the cancellation.
 [[nodiscard]] bool comes_from_revoked(const TopicState& source, const PromotionHistory& lineage);
-// Returns the change that removes the cluster from the topic's readers and peers, and lifts its
-// fence. Returns std::nullopt if the topic's state does not mention the cluster.
+// Returns the change for `moldau link forget`. It removes the cluster from those that copy the
+// topic and from those that are merged into it. If the topic rejects writes in favour of that
+// cluster's mirror, it becomes writable again. Returns std::nullopt if the topic's state does not
+// mention the cluster.
 [[nodiscard]] std::optional<Change> plan_forgetting(const LocalTopic& topic,
                                                     std::string_view cluster_id);
 

@@ -27,8 +27,8 @@ void record_promotion(Change& change, const LocalTopic& topic, wire::LinkCommand
 void describe_promotion(wire::DescribeLinksResponse::Topic& told, const LocalTopic& topic,
                         const TopicNote* note, const Offsets* fresh_ends);
 
-// Reports a problem in `told` for each mirror of a mirror whose source is behind its own source.
-// `upstream` is the source cluster's DescribeLinks response.
+// Reports a problem in `told` for each mirror whose source topic is itself a mirror, and is not
+// keeping up with its own source. `upstream` is the source cluster's DescribeLinks response.
 void describe_upstream_lag(wire::DescribeLinksResponse::Link& told,
                            const wire::DescribeLinksResponse& upstream);
 
