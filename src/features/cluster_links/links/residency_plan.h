@@ -11,8 +11,9 @@
 
 namespace moldau::links {
 
-// Applies the source's residency rule to a topic with the settings `own`, and records that rule in
-// `next`. It adds nothing to `change` if the topic's rule is already right.
+// Applies the source topic's residency rule to the local topic, whose settings are `own`, and
+// records the source's rule in `next`, the topic's next link state. It adds nothing to `change` if
+// the local topic's rule is already right.
 void take_rule(Change& change, TopicState& next, const LinkSpec& link, const SourceTopic& source,
                const config::Values& own);
 
@@ -21,8 +22,9 @@ void take_rule(Change& change, TopicState& next, const LinkSpec& link, const Sou
 [[nodiscard]] std::optional<Change> inherit_rule(const LocalTopic& derived,
                                                  const LocalTopic& origin);
 
-// Returns the inherit_rule() changes for all side topics and conflict topics, whose original topics
-// may have got a rule after they were created.
+// Returns the inherit_rule() changes for all topics that links have created for diverged or
+// conflicting records. The topic from which those records come may have got a residency rule since
+// then.
 [[nodiscard]] std::vector<Change> rules_to_inherit(const metadata::Image& image);
 
 }  // namespace moldau::links

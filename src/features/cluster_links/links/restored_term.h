@@ -12,9 +12,10 @@ namespace moldau::links {
 // Reports whether the restored topic has kept the producer state of the original topic.
 [[nodiscard]] bool has_restored_producers(const LocalTopic& topic);
 
-// Returns the plan for a mirror that has records beyond `boundary`, the offsets at which its source
-// was restored. The mirror is the better copy, so it stops as it does whenever a source loses
-// records, and waits for `moldau link rejoin` or a failover.
+// Returns the plan for a mirror that has records beyond `boundary`, the end offsets with which its
+// source topic was restored. The mirror has records that the source lacks, so the link stops
+// copying, as it does whenever a source loses records, and waits for `moldau link rejoin` or a
+// failover.
 [[nodiscard]] Plan stop_beyond_restore(const Situation& situation, const LinkSpec& link,
                                        const LocalTopic& mirror, const Offsets& boundary);
 

@@ -10,11 +10,12 @@ struct ResumeFacts {
   // The last batch that was copied.
   BatchFingerprint last;
   SourcePartitionInfo shown;
-  // The stored CopyNote::owed_from.
+  // The first offset that the link has to copy, as stored in CopyNote::owed_from.
   base::Offset owed_from{0};
-  // The stored CopyNote::stop.
+  // Why the link has stopped copying the partition, if it has, as stored in CopyNote::stop.
   std::optional<Stop> stop;
-  // True if a merge is about to resume at an offset that no common batch confirms.
+  // True if the topic is merged (written in several clusters), and the link is about to resume at
+  // an offset that it only presumes: no batch that both logs have confirms it.
   bool presumes = false;
   // True if the mirror has not been compared with the batches that the source's compaction has
   // left.
@@ -23,7 +24,8 @@ struct ResumeFacts {
 
 enum class ResumeStep : std::uint8_t {
   kFetch,
-  // Start over after a range that was skipped in the meantime.
+  // Start over, because a range of offsets was skipped in the meantime, and `owed_from` now lies
+  // beyond the last copied batch.
   kBeginAgain,
   // Wait until the source has reported more.
   kWait,

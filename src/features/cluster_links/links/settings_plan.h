@@ -26,13 +26,13 @@ inline constexpr std::string_view kNotShortened =
 [[nodiscard]] bool is_mirrored_setting(std::string_view key, std::string_view value,
                                        bool is_default);
 
-// Adds to `change` and `next` what makes the mirror's configs follow the source's. `mirror` is null
-// if `change` creates the mirror.
+// Makes the mirror's configs follow the source's, by adding the updates to `change` and to `next`,
+// the mirror's next link state. `mirror` is null if `change` creates the mirror.
 void take_settings(Change& change, TopicState& next, const Situation& situation,
                    const LinkSpec& link, const LocalTopic* mirror, const SourceTopic& source);
-// Chooses the configs that a topic keeps when `change` gives it another source. It keeps those
-// whose source value belongs to the source's cluster, and those whose source value would delete
-// records sooner.
+// Chooses the configs for which a topic keeps its own value when `change` gives it another source,
+// and lists them in `next`. It keeps a config if the source's value applies only to the source's
+// cluster, or would delete records sooner.
 void keep_settings(Change& change, TopicState& next, const Situation& situation,
                    const LinkSpec& link, const LocalTopic& topic, const SourceTopic& source);
 // Returns a warning for each retention limit that is lower in the mirror than at the source, or is

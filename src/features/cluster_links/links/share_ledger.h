@@ -1,6 +1,7 @@
 // Records, in a link's ledger.* settings, the offsets at which share groups started to consume a
-// mirror. Such a group has received every record from that offset on, so a new link manager need
-// not move the group back. The code does no I/O and runs on any loop.
+// mirror. Such a group has received every record from that offset on, so a broker that takes over
+// managing the links need not move the group's offsets back. The code does no I/O and runs on any
+// loop.
 #pragma once
 
 #include <cstddef>
@@ -20,8 +21,8 @@ inline constexpr std::size_t kNotedSharePartitionsMax = 1'400;
 // A group's start offset in each partition, keyed by share_partition_id().
 using ShareBeginnings = std::map<AccessId, base::Offset>;
 
-// Returns the key of a partition in ShareBeginnings. `since` is MirrorState::since, so a partition
-// gets another key after a failback.
+// Returns the key of a partition in ShareBeginnings. `since` is when the topic last became a mirror
+// again (MirrorState::since), so a partition gets another key after a failback.
 [[nodiscard]] AccessId share_partition_id(const base::TopicIdPartition& id, base::Timestamp since);
 [[nodiscard]] ShareBeginnings share_beginnings(const metadata::Image& image, const LinkSpec& link,
                                                const base::GroupId& group);

@@ -8,7 +8,8 @@
 
 namespace moldau::links {
 
-// Returns a change that sets the next step number and the state's name, and nothing else.
+// Returns a change that stores `state` as the topic's link state, and raises the topic's step
+// number by one. It sets none of the state's other fields.
 inline Change forced_step(const LocalTopic& topic, config::LinkState state) {
   Change change = topic.change();
   set(change, config::kLinkStepKey, std::to_string(topic.step() + 1));

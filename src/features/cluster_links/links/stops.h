@@ -1,6 +1,7 @@
 // A link stops copying a partition when the source has deleted uncopied records or lost copied
-// ones. This file reads the partitions' stored notes, describes stops to operators, and plans the
-// commands that end a stop. The code does no I/O and runs on any loop.
+// ones. The partition's leader stores such a Stop in the metadata, in a CopyNote. This file reads
+// those notes, describes stops to operators, and plans the commands that end a stop. The code does
+// no I/O and runs on any loop.
 #pragma once
 
 #include <cstddef>
@@ -19,11 +20,12 @@
 
 namespace moldau::links {
 
-// Returns the partition's stored note. `source_id` is the id of the source topic that the partition
-// currently copies.
+// Returns what the partition's leader has stored about its copying (a CopyNote). `source_id` is the
+// id of the source topic that the partition currently copies.
 [[nodiscard]] StoredNote note_of(const LocalTopic& topic, base::TopicId source_id,
                                  std::size_t partition);
-// Returns the note of each partition for a link that copies, or has copied, into the topic.
+// Returns the stored CopyNote of each partition, for a link that copies, or has copied, into the
+// topic.
 [[nodiscard]] std::vector<StoredNote> notes_of(const LocalTopic& topic, std::string_view link);
 
 // Returns the offsets at which the mirror began to copy, for TopicState::began. The list is empty
@@ -41,9 +43,10 @@ namespace moldau::links {
 void describe_stops(wire::DescribeLinksResponse::Topic& told, const LocalTopic& topic,
                     std::string_view link);
 
-// Returns the changes that skip the gaps at which the link has stopped or, if `rejoins` is true,
-// that rejoin a source which has lost records. They cover the `named` topics, or all topics if the
-// list is empty. It is an error if a named topic has no such stop, or no topic has one.
+// Returns the changes that let a stopped link continue. They skip the offset ranges that the source
+// deleted before they were copied or, if `rejoins` is true, they resume copying from a source that
+// has lost records. They cover the `named` topics, or all topics if the list is empty. It is an
+// error if a named topic has no such stop, or no topic has one.
 [[nodiscard]] std::expected<std::vector<Change>, std::string> plan_end_of_stops(
     const metadata::Image& image, std::string_view link, const std::vector<base::TopicName>& named,
     bool rejoins);

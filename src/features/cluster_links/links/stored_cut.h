@@ -19,15 +19,16 @@
 
 namespace moldau::links {
 
-// The size limit of one link's stored cut. A link whose cut would be larger stores none.
+// The size limit of one link's stored cut (end offsets that split no transaction). A link whose cut
+// would be larger stores none.
 inline constexpr std::size_t kStoredCutBytesMax = 2 << 20;
 
 // What a topic's stored cut stands for. The numbers are stored, and must not change.
 enum class CutKind : std::uint8_t {
   // The topic is a new mirror that no cut of the source has included yet.
   kEmpty = 0,
-  // The topic has failed back, and no cut of the source has included it yet. The end offsets are
-  // those at which the source took over.
+  // The topic has failed back (it was writable, and is now a mirror), and no cut of the source has
+  // included it yet. The end offsets are those at which the source took over the writing.
   kBoundary = 1,
   // This is the first cut of an existing mirror. Consumers may have read beyond it before it was
   // stored, so a failover does not truncate to it.
@@ -50,7 +51,7 @@ struct TopicCut {
   CutKind kind = CutKind::kEmpty;
   // The mirror's topic id or, if is_before_first(), the id of its source topic.
   base::TopicId id;
-  // The topic's mirror_since() when the cut was stored.
+  // When the topic last became a mirror again (mirror_since()), as of the time the cut was stored.
   base::Timestamp since{0};
   // True if the topic has committed transactions. Only then do the end offsets advance with the
   // source's cuts.
@@ -61,8 +62,8 @@ struct TopicCut {
   // True if transactions commit consumer offsets of this topic, even if they began to do so after
   // this cut.
   bool is_input = false;
-  // The time of this complete cut, if the topic stays at it while the link's other topics advance
-  // to newer cuts. Otherwise it is std::nullopt.
+  // The time of this cut, if it is kComplete and the topic stays at it while the link's other
+  // topics advance to newer cuts. Otherwise it is std::nullopt.
   std::optional<base::Timestamp> stays_at;
   std::vector<PartitionCut> partitions;
   // The group offsets that transactions had committed at the cut. Releases before 0.14.0 stored
@@ -110,19 +111,23 @@ using TopicCuts = std::map<std::string, TopicCut, std::less<>>;
 [[nodiscard]] bool fits_other_mirrors(const metadata::Image& image, const LocalTopic& topic,
                                       const TopicCut& cut);
 
-// Returns the start and end of the period that does not count towards retention.ms. For a topic
-// that transactional jobs consume, it lasts from the topic's cut to its failover, so the jobs have
-// as much time left to read as they had at the cut. INT64_MAX stands for never.
+// Returns the start and end of the topic's retention pause, a period that does not count towards
+// retention.ms. For a topic that transactional applications consume, it lasts from the time of the
+// topic's stored cut to its failover. The applications resume at the cut's offsets, and so have as
+// much time left to read as they had then. INT64_MAX stands for never.
 [[nodiscard]] std::pair<base::Timestamp, base::Timestamp> retention_pause_of(
     const metadata::Image& image, const LocalTopic& topic);
-// Makes `change` store a retention pause from the time of the topic's cut until `now`. Call it for
-// the change that ends the cut, after which jobs resume at the cut or consumers see the records
-// that it hid.
+// Makes `change` store a retention pause (see retention_pause_of()) from the time of the topic's
+// cut until `now`. Call it for the change after which the cut no longer applies to the topic.
+// Transactional applications then resume at the cut's offsets, or consumers get to see the records
+// beyond the cut.
 void end_retention_pause(Change& change, const metadata::Image& image, const LocalTopic& topic,
                          base::Timestamp now);
-// Returns a change that pauses retention, so that consumers get the full `retention` time for the
-// records that a cut has hidden from `since` on. Store it before the cut advances. Returns
-// std::nullopt if consumers would lose little time without it.
+// Returns a change that keeps the time from `since` to `now` from counting towards retention.ms. In
+// that time consumers could not read the mirror's records beyond its stored cut, and they are to
+// get the full `retention` time for them. Store the change before a newer cut replaces the stored
+// one. Returns std::nullopt if retention is unlimited, or if the time to make up for is at most a
+// tenth of `retention` or at most two seconds.
 [[nodiscard]] std::optional<Change> make_up_for_hold(const LocalTopic& topic,
                                                      base::Milliseconds64 retention,
                                                      base::Timestamp since, base::Timestamp now);

@@ -1,6 +1,6 @@
-// Passes a topic's promotion history on to its mirrors, and from one writer to the next. The
-// history lists the terms, which are the periods in which one cluster writes the topic. The code
-// does no I/O and runs on any loop.
+// Passes a topic's promotion history on to its mirrors, and from one writer (the cluster in which
+// clients write the topic) to the next. The history lists the terms, which are the periods in which
+// one cluster writes the topic. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <cstddef>
@@ -14,8 +14,8 @@
 
 namespace moldau::links {
 
-// The most topics that are tracked between a mirror and its writer. A longer cycle of mirrors is
-// not detected.
+// The most topics that are tracked in a chain of mirrors, between a mirror and the topic that
+// clients write. A longer cycle of mirrors is not detected.
 inline constexpr std::size_t kChainLengthMax = 32;
 // The prefix of every message which says that two clusters write a topic. It must not change,
 // because a source that rejects a VisitSource request for this reason gives no other sign of it.
@@ -30,8 +30,8 @@ inline constexpr const char* kTwoWriters = "The topic has two writers: ";
 [[nodiscard]] std::vector<base::TopicId> chain_behind(const SourceTopic& source);
 // Reports whether the source gets its records, directly or indirectly, from the topic with that id.
 [[nodiscard]] bool leads_to(const SourceTopic& source, std::string_view topic_id);
-// Reports whether the source has truncated diverged records in a term that the promotion history
-// `mirror` does not have yet.
+// Reports whether the source has truncated diverged records in a term (a period in which one
+// cluster writes the topic) that is missing from `mirror`, the mirror's promotion history.
 [[nodiscard]] bool has_rewound(const SourceTopic& source, const PromotionHistory& mirror);
 
 // take_chain() copies the source's upstream topics into a mirror's state `next`, and
@@ -42,16 +42,18 @@ void take_chain(TopicState& next, const Situation& situation, const LocalTopic* 
 void take_promotion_history(TopicState& next, const Situation& situation, const LocalTopic* local,
                             const SourceTopic& source);
 
-// Appends this cluster's new term to the history in `next`. Call it in the step that completes a
-// promotion.
+// Appends a new term, the period in which this cluster now writes the topic, to the promotion
+// history in `next`. Call it for the state change that completes a promotion.
 void note_new_term(TopicState& next, const Situation& situation, const LocalTopic& topic);
-// Records the current term and leader epoch in `next`. Call it in the step that orders the topic to
-// truncate its diverged records.
+// Records in `next` the last term of the topic's promotion history, and the highest leader epoch of
+// its partitions. Call it for the state change that orders the topic to truncate its diverged
+// records.
 void note_rewind(TopicState& next, const Situation& situation, const LocalTopic& topic);
 
-// Creating a link to a cluster that has an independently promoted copy of a local topic orders the
-// local topic to fail back to that copy. The link stores the order as a setting: the key is this
-// prefix and the id of the copy's term, and the value is the topic's name. The format must not
+// Another cluster may have promoted its copy of a local topic independently of this cluster.
+// Creating a link to that cluster then orders the local topic to fail back, that is, to become a
+// mirror of the copy. The link stores the order as a setting: the key is this prefix and the id of
+// the copy's term in its promotion history, and the value is the topic's name. The format must not
 // change.
 inline constexpr std::string_view kFollowsPrefix = "ledger.follows.";
 // Returns the key of the link setting that orders a failback (see kFollowsPrefix). Returns
@@ -60,8 +62,9 @@ inline constexpr std::string_view kFollowsPrefix = "ledger.follows.";
 [[nodiscard]] std::optional<std::string> order_to_follow(const PromotionHistory& own,
                                                          const PromotionHistory& theirs);
 
-// Returns the advice for a topic whose promotion did not replace the former writer. `where` says
-// where it was promoted: "here" or "at the source".
+// Returns the advice to an operator for a promoted topic that has not replaced the topic it
+// mirrored, because its failover came after `moldau link delete`. `where` says where it was
+// promoted: "here" or "at the source".
 [[nodiscard]] std::string spared_text(std::string_view where);
 
 // Returns an error message if the source's topic is a copy of a topic that was deleted in this

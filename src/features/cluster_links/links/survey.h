@@ -1,8 +1,8 @@
 // A survey lets a link learn cheaply what has changed in a Moldau source cluster. The source splits
 // its list of topics into parts, and sends only the parts whose digest the link does not have. It
 // keeps no state for that, so any broker can respond. A link repeats its VisitSource request for a
-// topic only if the topic's stamp in the list, or the request itself, has changed. The code does no
-// I/O, and each object has a single owner.
+// topic only if the topic's stamp in the list (a hash, see stamp_of()), or the request itself, has
+// changed. The code does no I/O, and each object has a single owner.
 #pragma once
 
 #include <cstddef>
@@ -61,10 +61,11 @@ class VisitMemory {
  public:
   struct Question {
     wire::VisitSourceRequest::Topic asked;
-    // The topic's stamp in the survey.
+    // The hash of the topic's state (see stamp_of()) in the source's list of topics.
     std::int64_t stamp = 0;
-    // For a compacted merged topic, its local settings. The link needs the peer's end offsets again
-    // after each change of them.
+    // The topic's local settings, if it is compacted and merged (written in several clusters). They
+    // are part of the cache key because the link needs the other cluster's end offsets again
+    // whenever they change.
     std::optional<config::Values> table;
 
     friend bool operator==(const Question&, const Question&) = default;

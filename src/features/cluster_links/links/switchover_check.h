@@ -1,5 +1,6 @@
-// Finds what prevents a switchover, and which topics it would leave out, before any source topic is
-// fenced. The code does no I/O and runs on any loop.
+// Finds what prevents a switchover (making mirrors writable while their source runs), and which
+// topics it would leave out. It runs before any source topic is made to reject writes. The code
+// does no I/O and runs on any loop.
 #pragma once
 
 #include <cstddef>

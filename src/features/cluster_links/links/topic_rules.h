@@ -11,11 +11,13 @@ namespace moldau::links {
 // Rejects a client's change of the topic settings moldau.link.*, which only links may write.
 [[nodiscard]] std::optional<metadata::TopicError> check_link_keys(
     const metadata::TopicProposal& change);
-// Rejects turning compaction on or off while the topic is merged with other regions.
+// Rejects turning compaction on or off while the topic is merged: written in several regions, whose
+// links exchange its records.
 [[nodiscard]] std::optional<metadata::TopicError> check_merge_kind(
     const metadata::TopicProposal& change);
-// Rejects a client's residency rule if a link's copy of the topic is in a region that the rule
-// forbids, or if the rule is wider than that of the topic from which the records come.
+// Rejects a residency rule (the regions that may hold the topic's data) that a client sets, if a
+// link's copy of the topic is in a region that the rule forbids, or if the rule is wider than that
+// of the topic from which the records come.
 [[nodiscard]] std::optional<metadata::TopicError> check_linked_residency(
     const metadata::TopicProposal& change);
 

@@ -11,7 +11,8 @@
 
 namespace moldau::links {
 
-// This replaces the cluster id in a fence whose stored value could not be parsed.
+// A fenced topic, which rejects writes because its mirror is promoted, stores the id of the
+// mirror's cluster. This value replaces that id if the stored fence could not be parsed.
 inline constexpr std::string_view kUnknownCluster = "unknown";
 
 // Returns a message that names the unreadable setting and the command that discards it. Returns an

@@ -1,7 +1,8 @@
-// Implements last-writer-wins for one partition of a compacted merged topic. An import, which is a
-// record from another region, is appended only if its version is higher than that of its key in the
-// log. A local write gets a timestamp above all in the log. So each key's records are in the order
-// of their versions, and compaction and consumers arrive at the same values in every region.
+// Implements last-writer-wins for one partition of a compacted topic that is merged (written in
+// several regions). An import, which is a record from another region, is appended only if its
+// version is higher than that of its key in the log. A local write gets a timestamp above all
+// timestamps in the log. So each key's records are in the order of their versions, and compaction
+// and consumers arrive at the same values in every region.
 //
 // An import with timestamp T can lose only against records with timestamp T or later. VersionWindow
 // therefore needs no index of the whole topic. It holds the keys from the first such record on,
@@ -24,7 +25,8 @@
 
 namespace moldau::links {
 
-// Orders the writes of one key: by timestamp, then by the origin that wrote them, then by offset.
+// Orders the writes of one key: by timestamp, then by origin (the origin_id() of the cluster and
+// topic in which the record was first written), then by offset.
 struct Version {
   base::Timestamp time{-1};
   base::ProducerId origin{-1};
@@ -46,7 +48,8 @@ struct ImportParameters {
   // The local offset at which the first imported batch will be appended.
   base::Offset offset{0};
   base::Timestamp delete_horizon{0};
-  // Whether to fill Judged::losers, for the conflict topic.
+  // Whether to fill Judged::losers with the imported writes that lose, so that the conflict topic
+  // can keep them.
   bool keeps_losers = false;
   std::string peer_cluster_id;
 };
@@ -59,8 +62,9 @@ struct Judged {
   std::vector<record::StoredBatch> losers;
 };
 
-// Selects the imports for a merged topic without compaction: all batches that the peer's own
-// clients wrote and that end after the peer's offset `imported`.
+// Selects the batches to append from another region's log (the peer), for a merged topic without
+// compaction. These are all batches that the peer's own clients wrote and that end after the peer's
+// offset `imported`.
 [[nodiscard]] std::expected<Judged, std::string> take_all(const Batches& batches,
                                                           const ImportParameters& terms,
                                                           base::Offset imported,

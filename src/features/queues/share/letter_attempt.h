@@ -1,6 +1,7 @@
 // Decides what a share partition's leader tries next when the dead-letter topic has rejected a
 // batch for its content. A "letter" is a record of that topic, and may include a copy of the failed
-// record. The steps sacrifice as little as they can, and that copy last. Pure.
+// record. Each new attempt gives up as little of the letters' content as it can, and omits that
+// copy only as a last resort. The code does no I/O.
 #pragma once
 
 #include <cstdint>
@@ -19,9 +20,10 @@ struct LetterAttempt {
   bool compressed = false;
   bool keyed = false;    // each letter has a key and a value, as a compacted topic needs
   bool undated = false;  // no timestamp, which passes every bound of message.timestamp.*.max.ms
-  // The source offset whose letter omits the copy of the record.
+  // The offset of the failed record whose letter (its record in the dead-letter topic) is to omit
+  // the copy of it, or kNoOffset.
   base::Offset without_copy = base::kNoOffset;
-  // The error that this letter gives as the reason.
+  // The error that the letter for `without_copy` gives as the reason for omitting the copy.
   wire::ErrorCode copy_refused_with = wire::ErrorCode::kNone;
 
   friend bool operator==(const LetterAttempt&, const LetterAttempt&) = default;
@@ -34,11 +36,12 @@ struct RefusedLetters {
   bool has_copies = false;
 };
 
-// Returns how to build the next batch, or nullopt if no other batch would do better. The letters
-// then wait until the cause has ended.
+// Returns how to build the next batch for the dead-letter topic, or nullopt if no other batch would
+// do better. The records then wait until the cause of the rejection is gone.
 [[nodiscard]] std::optional<LetterAttempt> next_attempt(LetterAttempt attempt,
                                                         const RefusedLetters& refused);
-// Returns the first attempt for the letters that follow a batch that `attempt` has written.
+// Returns how to build the next batch for the dead-letter topic after `attempt` has succeeded:
+// without any workaround, and with twice the limit on records, up to kLettersInBatchMax.
 [[nodiscard]] LetterAttempt attempt_after_success(const LetterAttempt& attempt);
 
 }  // namespace moldau::share

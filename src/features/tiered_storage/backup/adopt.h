@@ -1,6 +1,6 @@
-// Gives a partition that does not exist yet the records of another partition, inside the store.
-// This is the first step of a restore and of a fork. The new manifest is written last, so the step
-// can be repeated. Loop 0.
+// Gives a partition that does not exist yet the records of another partition, inside the object
+// store. This is the first step of a restore, and of a fork (a new topic with another topic's
+// records). The new manifest is written last, so the step can be repeated. Loop 0.
 #pragma once
 
 #include <cstdint>
@@ -20,18 +20,20 @@ struct Adoption {
   // The name of the new topic.
   base::TopicName topic;
   std::int32_t partitions = 0;
-  // If true, the old manifest is marked as taken over, and the new one names the old objects. If
-  // false, the objects are copied inside the store.
+  // If true, the new partition takes ownership of the old objects: its manifest names them, and the
+  // old manifest is marked as taken over. If false, the objects are copied inside the store.
   bool take_over = false;
-  // True if an earlier run has begun this take-over, and created no topic that could have deleted
-  // objects. A missing object then does not keep the others from being restored.
+  // True if an earlier run of the restore has begun to take over these objects, and created no
+  // topic that could have deleted some. A missing object then does not keep the others from being
+  // restored.
   bool resumes = false;
-  // True if the old manifest was seen as State::kOff, so that the restore reports the partition as
-  // empty.
+  // True if the restore has found no old manifest, or one that says that tiered storage was turned
+  // off (State::kOff), and so reports the partition as empty.
   bool was_off = false;
-  // The topic's metadata::tier_switches(). A manifest with a lower number counts as off, too.
+  // The topic's metadata::tier_switches(), a counter that rises when its tiered storage is turned
+  // off. With `was_off`, a manifest with a lower value is treated like one in State::kOff.
   std::int64_t switches = 0;
-  // The offset range that a fork takes. A restore sets no `end`.
+  // The range of the old partition's offsets that a forked topic gets. A restore sets no `end`.
   base::Offset start{0};
   std::optional<base::Offset> end = std::nullopt;
 };

@@ -12,21 +12,24 @@
 namespace moldau::backup {
 
 struct RenewedCuts {
-  // True if the cluster has transactions, and its brokers can take cuts.
+  // True if a restore needs a cut (end offsets that split no transaction): the cluster has
+  // transactions, and its brokers support cuts.
   bool matters = false;
   // Why no new cut was taken although `matters` is set. Empty if one was.
   std::string problem;
-  // The end offsets that the newest cut needs and the store has not reached.
+  // For each partition whose uploads have not reached the newest cut, the offset that they must
+  // reach.
   Ends awaited;
 };
 
-// Takes a new cut, adds it to the backup, and drops the cuts that are not needed. The backup must
-// come with the cuts of the previous backup.
+// Takes a new cut (end offsets that split no transaction), adds it to the backup, and drops the
+// cuts that are not needed. On entry, `backup` must hold the cuts of the previous backup.
 rt::Task<RenewedCuts> renew_cuts(broker::BrokerServices* node, cuts::Cuts* taker,
                                  wire::TierBackup* backup, rt::StopToken token);
 
-// Has the leaders upload now where their last stable offset has reached these ends. Returns the
-// ends that it has not reached yet.
+// Asks the leaders to upload their records to the store at once, if a partition's last stable
+// offset has reached its offset in `ends` and its uploads have not. Returns the entries of `ends`
+// that the last stable offset has not reached yet.
 rt::Task<Ends> copy_upto(broker::BrokerServices* node, Ends ends);
 
 }  // namespace moldau::backup

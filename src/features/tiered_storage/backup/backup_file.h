@@ -24,21 +24,22 @@ namespace moldau::backup {
 
 using Settings = std::vector<wire::TierBackup::Setting>;
 
-// The most deleted topics that a backup remembers. Their deletion notes may not have reached the
-// store.
+// The most deleted topics that a backup lists. It lists them because the objects that record their
+// deletion may not have reached the store.
 inline constexpr std::size_t kDeletedTopicsMax = 10'000;
 
-// The type of the backup's resource whose settings map a digest of each delegation token's id to
-// its expiry time (frozen).
+// A backup stores delegation tokens as a config resource of this type. Its settings map a digest of
+// each token's id to the token's expiry time. The number is stored, and must not change.
 inline constexpr std::int8_t kTokensResourceType = 0;
 [[nodiscard]] std::string token_digest(std::string_view id);
 
-// Returns metadata::tier_switches() for the backup's topics whose tiered storage was ever turned
-// off.
+// Returns, for each of the backup's topics whose tiered storage was ever turned off, the counter
+// that rises when that happens (metadata::tier_switches()).
 [[nodiscard]] std::map<base::TopicId, std::int64_t> tier_switches_in(
     const wire::TierBackup& backup);
 [[nodiscard]] std::optional<config::Era> era_in(const wire::TierBackup& backup);
-// Returns whether the backup's cluster had its deletions on hold, because it might be a copy.
+// Returns whether the cluster that wrote the backup had suspended its deletions in the store,
+// because it might have been started from copies of another cluster's disks.
 [[nodiscard]] bool was_held(const wire::TierBackup& backup);
 
 // Builds a backup of the metadata image. It lacks the groups, and the fields that say when and by
@@ -62,7 +63,8 @@ void add_deleted_topics(wire::TierBackup& backup, std::vector<base::TopicId> del
 [[nodiscard]] config::Values values_of(const Settings& settings);
 
 [[nodiscard]] base::SharedBytes framed(const base::ByteChain& body);
-// Checks the magic, version and checksum, and returns the body. The error is a clause.
+// Checks the magic, version and checksum, and returns the body. The error is a clause for use in a
+// longer message.
 [[nodiscard]] std::expected<base::SharedBytes, std::string> unframed(
     const base::SharedBytes& object);
 
@@ -77,7 +79,7 @@ inline constexpr std::size_t kBackupBytesMax = std::size_t{1} << 30;
 
 [[nodiscard]] base::SharedBytes framed(const LargeBackup& large);
 [[nodiscard]] bool stands_for_large_backup(const base::SharedBytes& object);
-// Decodes a pointer to a large backup. The error is a clause.
+// Decodes a pointer to a large backup. The error is a clause for use in a longer message.
 [[nodiscard]] std::expected<LargeBackup, std::string> large_backup_in(
     const base::SharedBytes& object);
 

@@ -20,10 +20,11 @@
 
 namespace moldau::backup {
 
-// The number of backups that are kept of each backup generation.
+// The number of backups that are kept of each backup generation (the backups of one of the clusters
+// that have had this cluster id).
 inline constexpr std::size_t kBackupsKept = 12;
 
-// A result whose error is a clause for an operator.
+// A result whose error is a clause for use in a message to an operator.
 template <class T>
 using Outcome = std::expected<T, std::string>;
 
@@ -62,9 +63,10 @@ class BackupFolder {
   // Returns the prefix of the keys of this backup generation.
   [[nodiscard]] std::string keys_of(std::int32_t life) const;
   rt::Task<Outcome<NewestBackup>> newest(std::int32_t life);
-  // Writes the backup after the last one that list() has found in this generation. Returns false if
-  // another writer was first. With `held` (deletions are on hold), the oldest backups are kept too,
-  // since they may be the original cluster's.
+  // Writes the backup under the number after the last one that list() has found in this generation.
+  // Returns false if another writer was first. `held` says that this cluster may run on copies of
+  // another cluster's disks. The oldest backups are then kept too, since they may be that
+  // cluster's.
   rt::Task<Outcome<bool>> append(std::int32_t life, wire::TierBackup backup, bool held = false);
 
  private:

@@ -42,7 +42,8 @@ class BackupWriter {
   // backup has their groups as they were in the previous one. With `if_changed`, nothing is written
   // if the previous backup is still current.
   rt::Task<Outcome<std::vector<std::int32_t>>> write(objects::Limit limit, bool if_changed = false);
-  // Returns the state of the cuts in the last backup that this broker has written.
+  // Returns the result of renew_cuts() (backup_cuts.h) for the last backup that this broker has
+  // written.
   [[nodiscard]] const RenewedCuts& last_cuts() const { return cuts_; }
 
   void check_health(broker::Health& health) const;
@@ -60,14 +61,16 @@ class BackupWriter {
   RenewedCuts cuts_;
   rt::Signal changed_;
   broker::ImagePtr seen_;
-  // The deleted topics, newest first. A topic may be created and deleted between two backups, and
-  // its objects are deleted only later.
+  // The ids of deleted topics, newest first, for the next backup to list. They are tracked here
+  // because a topic may be created and deleted between two backups, and its objects are deleted
+  // only later.
   std::deque<base::TopicId> deleted_;
   bool outdated_ = false;
   bool running_ = false;
   // When the last complete backup began, or else when this broker became the writer.
   base::Timestamp written_{0};
-  // When to start a new backup generation. Set while no backup of the last generation can be read.
+  // When to start a new backup generation (see BackupFolder). It is set while no backup of the last
+  // generation can be read.
   std::optional<base::Instant> new_life_at_;
   std::string problem_;
   std::uint64_t failures_ = 0;

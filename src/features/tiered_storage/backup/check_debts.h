@@ -7,8 +7,8 @@
 namespace moldau::backup {
 
 rt::Task<Outcome<void>> check_debts(Job* job);
-// Reports the deleted records that the store still has of a cluster that a restore replaces. That
-// cluster's brokers will never delete them.
+// Reports the records that `old`, the cluster that a restore replaces, has deleted from its topics
+// but not from the store. That cluster's brokers will never delete them.
 rt::Task<> report_debts_of(Job* job, const OldCluster* old);
 
 }  // namespace moldau::backup

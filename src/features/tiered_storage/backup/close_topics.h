@@ -5,9 +5,9 @@
 
 namespace moldau::backup {
 
-// Marks the manifests of the topics that the image lists as deleted. The brokers remove their
-// objects later. The cluster must have taken a step of its era since that image
-// (docs/internals/eras.md).
+// Marks as deleted the manifests of the topics that `image` lists as deleted. The brokers remove
+// their objects later. Since that image, the cluster must have written a new step to its metadata
+// and the store: a random value that shows that it owns the store (docs/internals/eras.md).
 rt::Task<> close_deleted_topics(Job* job, broker::ImagePtr image);
 
 }  // namespace moldau::backup

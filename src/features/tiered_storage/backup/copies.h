@@ -26,12 +26,14 @@ using Goals = std::map<base::TopicIdPartition, Goal>;
 
 enum class Reach : std::uint8_t { kServed, kStable, kCopied };
 
-// Returns a goal for each partition of the tiered topics that the job covers.
+// Returns a Goal, an offset to wait for, for each partition of the tiered topics that the job
+// covers.
 [[nodiscard]] Goals tiered_partitions(Job& job);
 
-// Waits until each partition has reached its goal, or until none has advanced for Job::patience().
-// Returns the partitions that are still behind. Partitions of a topic that is deleted meanwhile are
-// removed from `goals`.
+// Waits until each partition has reached its goal's offset, or until none has advanced for
+// Job::patience(). `reach` selects the offset that must get there: the end offset that the leader
+// serves, the last stable offset, or the end of the uploaded records. Returns the partitions that
+// are still behind. Partitions of a topic that is deleted meanwhile are removed from `goals`.
 rt::Task<std::vector<base::TopicIdPartition>> await_goals(Job* job, Goals* goals, Reach reach);
 
 // Returns a clause that says why a partition has not reached its goal.

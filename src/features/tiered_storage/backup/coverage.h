@@ -10,11 +10,13 @@
 
 namespace moldau::backup {
 
-// Asks the leaders, and stores each report in Goal::last. A leader deletes local segments only if
-// the store has them, so a manifest that is read afterwards must reach the report's local start.
+// Asks the partitions' leaders for their offsets, and stores each report in Goal::last. A leader
+// deletes local segments only if the store has them, so a manifest that is read afterwards must
+// reach the local log start offset in the report.
 rt::Task<> collect_leader_reports(Job* job, Goals* goals);
 
-// Calls find_shortfall() for a partition of this cluster, with the goal's last report.
+// Returns a finding if the manifest of one of this cluster's partitions falls short of the leader's
+// offsets in Goal::last. See find_shortfall() in shortfall.h.
 [[nodiscard]] std::optional<wire::ManageTierResponse::Finding> shortfall_of(
     const Job& job, const Goal& goal, const tiering::Stored& stored);
 

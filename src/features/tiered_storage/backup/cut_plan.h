@@ -18,16 +18,17 @@ using Ends = std::map<base::TopicIdPartition, base::Offset>;
 // Returns the backup's cuts, oldest first.
 [[nodiscard]] std::vector<wire::Cut> cuts_in(const wire::TierBackup& backup);
 
-// Returns the offset that the store must reach in each partition, so that it has the cut's commit
-// markers and the records that their transactions have read. It covers only the topics that are
-// tiered in the backup.
+// Returns, for each partition, the offset up to which the store must have the records for a restore
+// at this cut. That includes the commit markers below the cut, and the records that those
+// transactions have consumed. It covers only the topics that are tiered in the backup.
 [[nodiscard]] Ends needs_of(const wire::Cut& cut, const wire::TierBackup& backup);
 // Returns the entries of `needs` that `stored` does not reach. A partition that `stored` lacks has
 // nothing in the store.
 [[nodiscard]] Ends unmet(Ends needs, const Ends& stored);
 
-// Drops all cuts but the newest that the store reaches, the next one, and the last. Without the
-// next one, a store that always lags would never reach any cut.
+// Drops all cuts but three: the newest one whose records are uploaded (`stored` has the uploads'
+// end offsets), the one after it, and the newest of all. The second is kept because uploads that
+// always lag would otherwise never reach any cut.
 void drop_spare_cuts(std::vector<wire::Cut>& cuts, const wire::TierBackup& backup,
                      const Ends& stored);
 

@@ -1,7 +1,7 @@
 // Truncates a restored partition before its first commit marker beyond the cut, the end offsets
-// that split no transaction. The committed records that it loses, its tail, are first copied to a
-// topic in the rescue folder, as non-transactional records. Each step can be repeated until the
-// partition has a leader. Loop 0.
+// that split no transaction. The committed records that it loses, its tail, are first copied as
+// non-transactional records to a topic in the store's rescue folder, CLUSTER-ID.rescued. Each step
+// can be repeated until the partition has a leader. Loop 0.
 #pragma once
 
 #include <cstddef>
@@ -24,20 +24,23 @@ struct TailTerms {
 struct CutPartition {
   tier::Manifest manifest;
   std::int64_t records_aside = 0;
-  // A clause that says why the partition keeps commits beyond the cut. Empty if nothing is in the
-  // way.
+  // A clause that says why the partition could not be truncated, and so keeps commits beyond the
+  // cut. Empty if nothing prevented the truncation.
   std::string obstacle;
 };
 
-// Truncates the new manifest at the cut, and saves its tail. The old cluster must have a cut.
+// Truncates `adopted`, the restored partition's manifest, at the cut (end offsets that split no
+// transaction). It first saves the committed records that this removes. OldCluster::cut must be
+// set.
 rt::Task<Outcome<CutPartition>> end_at_cut(Job* job, TailTerms terms, tier::Manifest adopted);
 
 // Returns the offset at which end_at_cut() would end the partition, but no less than `from`. It
 // changes nothing.
 rt::Task<objects::Result<base::Offset>> find_end_at_cut(Job* job, TailTerms terms,
                                                         tier::Manifest manifest, base::Offset from);
-// Adds empty partitions to the tails' topic in the rescue folder, so that it lacks none. Call it
-// only if some partition has a tail.
+// Adds empty partitions to the topic in CLUSTER-ID.rescued that keeps the records which
+// end_at_cut() has removed, so that this topic lacks no partition. Call it only if some partition
+// has such records.
 rt::Task<Outcome<void>> complete_tails(Job* job, TailTerms terms);
 [[nodiscard]] std::string tails_name(const OldTopic& topic, base::Timestamp cut_time);
 

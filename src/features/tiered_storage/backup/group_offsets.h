@@ -15,10 +15,10 @@ namespace moldau::backup {
 rt::Task<wire::ReportTierResponse> read_groups(broker::ApiContext* shard,
                                                base::PartitionIndex index);
 
-// Commits those offsets of an encoded wire::TierGroups that the groups do not have yet. A cluster
-// on copied disks also commits offsets that are higher than its own. The response has one error
-// code for each group. For each group that keeps differing offsets, its `groups` has the first of
-// them.
+// Commits those offsets of an encoded wire::TierGroups for which the groups have no offset yet. A
+// cluster that was started from copied disks also commits offsets that are higher than the groups'
+// own. The response has one error code for each group. If a group keeps offsets that differ from
+// the requested ones, the response's `groups` has the first of them.
 rt::Task<wire::ReportTierResponse> fill_groups(broker::ApiContext* shard, base::SharedBytes groups);
 
 }  // namespace moldau::backup

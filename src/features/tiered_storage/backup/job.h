@@ -53,13 +53,15 @@ class Job {
   [[nodiscard]] objects::Limit limit();
   [[nodiscard]] BackupFolder backup_folder(std::string_view cluster_id);
   [[nodiscard]] tiering::Archive archive(std::string prefix);
-  // Fails unless this cluster owns its store, and its deletions are not on hold.
+  // Fails unless this cluster owns its store, and may delete records there. A cluster suspends its
+  // deletions if it may run on copies of another cluster's disks.
   rt::Task<Outcome<void>> check_may_delete();
   rt::Task<objects::Result<tiering::Stored>> load(std::string cluster_id,
                                                   base::TopicIdPartition id);
   // Lists the objects and folders that lie directly in this folder.
   rt::Task<Outcome<objects::Page>> list(std::string folder);
-  // Returns the cluster's topics for which the store has a deletion note.
+  // Returns the cluster's topics whose deletion is recorded in the store, by an object
+  // CLUSTER/deleted/TOPIC-ID.
   rt::Task<Outcome<std::set<base::TopicId>>> deleted_topics(std::string cluster_id);
   // Returns the semaphore of which each object being copied or read takes one unit.
   [[nodiscard]] rt::Semaphore& transfers() { return transfers_; }

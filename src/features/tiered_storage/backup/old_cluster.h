@@ -17,16 +17,19 @@ namespace moldau::backup {
 struct StoredTopic {
   OldTopic topic;
   std::uint64_t bytes = 0;
-  // The latest Manifest::synced of the topic's partitions.
+  // The latest time at which the store had all stable records of one of the topic's partitions
+  // (Manifest::synced).
   base::Timestamp synced{0};
   // The latest time of a sync or an upload in the topic's manifests, or 0 if they have none.
   base::Timestamp written{0};
   base::ProducerId highest_producer_id{-1};
   // The end offsets of the partitions that have a manifest, by partition index.
   std::map<std::size_t, base::Offset> ends = {};
-  // The id of a cluster that has taken the topic over. Empty if none has.
+  // The id of the cluster that has become the owner of the topic's objects in an earlier restore.
+  // Empty if none has.
   std::string heir = {};
-  // The topic's metadata::tier_switches() in the backup.
+  // The backup's value of metadata::tier_switches(), a counter that rises when the topic's tiered
+  // storage is turned off.
   std::int64_t switches = 0;
   std::optional<wire::Cut::Topic> in_cut = std::nullopt;
 };

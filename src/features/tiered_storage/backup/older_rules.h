@@ -1,8 +1,8 @@
 // OlderRules serves a cluster that runs on a copy of another cluster's disks. It compares the rules
 // (ACLs, users, retention) inherited from those disks with the rules in the original cluster's last
-// backup, and gives each partition its end offset in that backup's cut. The file
-// moldau.tier-inherited keeps the inherited rules over restarts. Loop 0, except for the calls from
-// partitions.
+// backup. It also tells each partition how far to take records from the store: up to that backup's
+// cut, a set of end offsets that splits no transaction. The file moldau.tier-inherited keeps the
+// inherited rules over restarts. Loop 0, except for the calls from partitions.
 #pragma once
 
 #include <cstdint>
@@ -32,7 +32,8 @@ class OlderRules final : public tiering::Original {
   struct Steps {
     // Actions needed before the topic gets the store's newer records.
     std::set<std::string> to_go_on;
-    // Actions needed before a take-over applies the topic's settings to the store.
+    // Actions needed before this cluster becomes the store's owner (`--take-over`), after which the
+    // topic's settings apply to the records in the store.
     std::set<std::string> to_take_over;
   };
 
@@ -43,7 +44,9 @@ class OlderRules final : public tiering::Original {
   void stop();
   rt::Task<> join() { co_await scope_.join(); }
 
-  // Reads the original cluster's last backup and chooses its cut. The calls below use the result.
+  // Reads the last backup of the cluster whose disks were copied, and chooses which of its cuts
+  // (end offsets that split no transaction) the partitions continue to. The calls below use the
+  // result.
   rt::Task<objects::Result<void>> look(objects::Limit limit);
   [[nodiscard]] Steps steps_for(const Topic& topic) const;
   [[nodiscard]] const Rules& inherited() const { return inherited_; }
@@ -64,18 +67,19 @@ class OlderRules final : public tiering::Original {
   rt::Task<objects::Result<bool>> compare_on_loop0(Topic topic);
 
   broker::BrokerServices* node_;
-  // The metadata at the broker's start, or from when it last knew that its cluster owns the store.
+  // The metadata image from which `inherited_` is taken: the last one at which the broker knew that
+  // its cluster owns the store, or else the one at its start.
   broker::ImagePtr own_image_;
   config::Layers own_layers_;
   Rules inherited_;
-  // The id of the era as a copy for which `inherited_` was recorded. Zero if the cluster was never
-  // a copy.
+  // The id of the config::Era, begun when the cluster was found to run on copied disks, for which
+  // `inherited_` was recorded. Zero if the cluster was never such a copy.
   base::Uuid inherited_in_;
   // The original cluster's rules. They have no topics if the store has no backup of an original.
   Rules original_;
   // The listing of backups from which `original_` was read.
   BackupFolder::Lives lives_;
-  // The id of the era in which `original_` was read.
+  // The id of the cluster's config::Era at the time when `original_` was read.
   base::Uuid read_in_;
   std::shared_ptr<const WayBack> way_back_ = std::make_shared<WayBack>();
   // The job that runs the restore steps which partitions request.

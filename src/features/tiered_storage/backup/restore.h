@@ -29,15 +29,15 @@ using RestoredTopics = std::map<base::TopicId, RestoredTopic>;
 rt::Task<Outcome<RestoredTopics>> restore_topics(Job* job, const OldCluster* old);
 rt::Task<> restore_missing_objects(Job* job, const RestoredTopics* topics);
 rt::Task<> restore_offsets(Job* job, const OldCluster* old, const RestoredTopics* topics);
-// Restores group offsets in a cluster on copied disks, whose groups have older offsets. It covers
-// the groups that commit offsets in transactions, and with `all` the others too. Returns false if a
-// transactional group stays behind.
+// Raises group offsets to those of the backup, in a cluster that was started from copied disks and
+// so has older ones. It covers the groups that commit offsets in transactions, and with `all` the
+// others too. Returns false if a transactional group keeps older offsets.
 rt::Task<bool> raise_offsets(Job* job, const OldCluster* old, const RestoredTopics* topics,
                              bool all);
 rt::Task<> restore_settings(Job* job, const wire::TierBackup* backup);
 rt::Task<> restore_links(Job* job, const wire::TierBackup* backup);
-// Restores the ACLs that protect what is restored next, and then users and quotas. Returns false if
-// the restored data would not be protected as it was in the old cluster.
+// Restores the ACLs, so that they protect the data that is restored afterwards, and then users and
+// quotas. Returns false if the restored data would not be protected as it was in the old cluster.
 rt::Task<bool> restore_access(Job* job, const OldCluster* old);
 // Restores the ACLs that were held back because they could have taken away the caller's right to
 // run the restore again.

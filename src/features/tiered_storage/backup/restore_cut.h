@@ -19,14 +19,15 @@ struct ChosenCut {
   std::string held_back;
 };
 
-// Returns the newest of the backup's cuts that the manifests reach. The job's choice of topics
-// plays no part, so topics that are restored one by one end at the same cut.
+// Returns the newest of the backup's cuts (end offsets that split no transaction) for which the
+// manifests have the needed records. The job's choice of topics plays no part, so topics that are
+// restored one by one end at the same cut.
 rt::Task<Outcome<ChosenCut>> choose_cut(Job* job, const wire::TierBackup* backup);
 
 // Adds the cut's age to the last backup in the job's result, and a finding if a needed cut is
 // missing or older than the backup.
 void report_cut(Job& job, const ChosenCut& chosen);
-// Chooses the cut and reports it, for a command that changes nothing.
+// Calls choose_cut() and report_cut(), for a command that changes nothing.
 rt::Task<> look_at_cut(Job* job, const wire::TierBackup* backup);
 
 // Adds a finding for each topic that the job leaves out, although it shares transactions with a

@@ -25,8 +25,8 @@ struct OldTopic {
   // The replication factor, or -1 if it is not known.
   std::int16_t replicas = -1;
   config::Values settings = {};
-  // The result of settings_in_force() in the old cluster. Nullopt for a topic that is newer than
-  // the backup.
+  // The settings that decided which records the topic accepted and deleted in the old cluster, with
+  // defaults filled in (settings_in_force()). Nullopt for a topic that is newer than the backup.
   std::optional<config::Values> in_force = std::nullopt;
   bool tiered = false;
   bool was_compacted = false;
@@ -50,8 +50,9 @@ struct TopicPlan {
 // none of its backups can be read.
 using LifeTimes = std::map<std::int32_t, base::Timestamp>;
 
-// Returns the backup generation that had a topic which is in no backup, judged by when the topic
-// was last written. That is `restored` unless the times speak against it. 0 means no generation:
+// Returns the backup generation (see BackupFolder) to which a topic belongs that is in no backup,
+// judged by `written`, the time when the topic was last written. The result is `restored`, the
+// generation being restored, unless the times in `lives` speak against it. 0 means no generation:
 // the topic was deleted, or its generation has left no backup.
 [[nodiscard]] std::int32_t life_of_topic(base::Timestamp written, const LifeTimes& lives,
                                          std::int32_t restored);
@@ -69,8 +70,9 @@ using LifeTimes = std::map<std::int32_t, base::Timestamp>;
 // markers that its source lacks.
 void end_mirroring(TopicPlan& plan);
 
-// Completes a plan once the topic's end offsets are known. It adds the promotion history, by which
-// cluster links know the topic, and the leader epochs of its new writer period.
+// Completes a plan once the topic's end offsets are known. It adds the promotion history (which
+// clusters have written the topic in turn), by which cluster links recognize the topic, and the
+// leader epochs of the period in which this cluster writes it.
 void plan_term(TopicPlan& plan, const OldTopic& old, links::Restore restore);
 
 // Returns the value with which a cluster-wide broker setting is restored. A minimum of racks or

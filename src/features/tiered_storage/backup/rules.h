@@ -31,18 +31,20 @@ struct Rules {
   std::optional<config::Values> tokens;
   // Each topic's own settings, together with its settings_in_force().
   std::map<base::TopicId, config::Values> topics;
-  // By broker, the setting that binds principals to regions. The empty name stands for all brokers.
+  // The value of the setting that binds principals to regions, keyed by broker. The empty key
+  // stands for all brokers.
   config::Values bindings;
   config::Era era;
 };
 
-// Returns the settings of `there` that `here` must adopt in order to delete no more records than
-// `there` does. Both must include their settings_in_force().
+// Compares two sets of settings of one topic. Returns those of `there` that `here` must adopt in
+// order to delete no more records than `there` does. Both must include their settings_in_force().
 [[nodiscard]] config::Values settings_that_keep(const config::Values& here,
                                                 const config::Values& there);
 
-// The three sets of rules to compare. A difference between `inherited` and `here` is a choice of
-// this cluster's operator.
+// The three sets of rules to compare in a cluster that was started from copied disks: its present
+// ones (`here`), those that came with the disks (`inherited`), and the original cluster's last
+// ones. A difference between `inherited` and `here` is a choice of this cluster's operator.
 struct RuleSides {
   const metadata::Image* here = nullptr;
   const Rules* inherited = nullptr;
@@ -53,8 +55,8 @@ struct RuleSides {
   base::Timestamp now{0};
 };
 
-// Returns the actions that the operator has to take, so that nobody can read the topic whom the
-// original cluster has shut out.
+// Returns the actions that the operator has to take so that a principal whom the original cluster
+// has shut out of the topic cannot read it in this cluster.
 [[nodiscard]] std::set<std::string> steps_to_guard(const RuleSides& sides,
                                                    const metadata::Topic& topic,
                                                    const config::Values& written_with);

@@ -20,13 +20,15 @@ struct PartitionEnds {
   // The leader's report from before the manifest was read. Null in a restore, which has no leader
   // to ask.
   const wire::ReportTierResponse::Partition* leader = nullptr;
-  // The partition's end offset in the backup's newest cut.
+  // The partition's end offset in the backup's newest cut (end offsets that split no transaction).
   base::Offset cut_end = base::kNoOffset;
-  // True if the cluster's deletions are on hold, because it may be a copy.
+  // True if the cluster deletes no record in the store, because it may run on copies of another
+  // cluster's disks.
   bool is_held = false;
 };
 
-// Returns a finding for the most serious way in which the manifest falls short, or nullopt.
+// Returns a finding for the most serious mismatch between the manifest and the leader's report or,
+// without a report, `cut_end`. Returns nullopt if there is none.
 [[nodiscard]] std::optional<wire::ManageTierResponse::Finding> find_shortfall(
     const PartitionEnds& ends);
 

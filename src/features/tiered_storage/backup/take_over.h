@@ -7,16 +7,18 @@
 
 namespace moldau::backup {
 
-// Waits until this broker has learned from the store whether its cluster is a copy. It returns
-// early if the store fails.
+// Waits until this broker has learned from the store whether its cluster runs on copies of another
+// cluster's disks. It returns early if the store fails.
 rt::Task<> await_store_ownership(Job* job);
 // Makes a cluster on copied disks the store's owner. A cluster that already owns it stays as it is.
 rt::Task<Outcome<void>> take_over_store(Job* job, OlderRules* rules);
-// In a cluster on copied disks, adds a finding for each operator's action that a topic waits for.
+// In a cluster that was started from copied disks, adds a finding for each action of the operator
+// that a topic waits for (see OlderRules::Steps).
 rt::Task<> report_waiting_topics(Job* job, OlderRules* rules);
-// Reports whether this cluster owns the object store. It adds a finding if the cluster runs on
-// copied disks, has its deletions on hold, or has a moldau.version too low to keep a copy out.
-// Returns true if it runs on copied disks.
+// Reports to the operator whether this cluster owns the object store. It adds a finding if the
+// cluster runs on copied disks, has suspended its deletions in the store because it might, or has a
+// moldau.version too low to keep a cluster on copied disks from changing the store. Returns true if
+// it runs on copied disks.
 bool report_store_ownership(Job& job);
 
 }  // namespace moldau::backup

@@ -1,6 +1,7 @@
 // Brings a cluster whose disks are older than the store up to date in place, with the steps of
-// `moldau tier restore`. Each log continues to the cut in the original cluster's last backup (end
-// offsets that split no transaction), and the take-over gives the groups their offsets. Loop 0.
+// `moldau tier restore`. Each log takes records from the store up to the cut (end offsets that
+// split no transaction) in the original cluster's last backup. The groups get their offsets when
+// the cluster becomes the store's owner (`--take-over`). Loop 0.
 #pragma once
 
 #include <cstdint>
@@ -29,9 +30,10 @@ struct WayBack {
 
 rt::Task<Outcome<WayBack>> find_way_back(Job* job, NewestBackup last);
 
-// Prepares a take-over: it reports the partitions that do not reach the cut, and raises the groups'
-// offsets. Returns false, with a finding that says why, if an application would repeat its
-// transactions. `reports` must have each tiered partition.
+// Prepares this cluster to become the store's owner. It reports the partitions that do not reach
+// the cut of the original cluster's backup, and raises the groups' offsets to those of that backup.
+// Returns false, with a finding that says why, if an application would repeat its transactions.
+// `reports` must have each tiered partition.
 rt::Task<Outcome<bool>> end_way_back(Job* job, const WayBack* way, const Rules* inherited,
                                      PartitionReports reports);
 

@@ -28,10 +28,11 @@ inline constexpr std::size_t kPageSegments = 128;
 inline constexpr std::size_t kSegmentBytes = std::size_t{16} << 20;
 inline constexpr std::size_t kChunkBytes = std::size_t{1} << 20;
 // This value of Segment::merges says that an operator has accepted the loss of offsets in or right
-// after the segment, with `moldau tier give-up` (frozen).
+// after the segment, with `moldau tier give-up`. The number is stored, and must not change.
 inline constexpr std::int8_t kGivenUp = 100;
 
-// Identifies a segment's two objects (batches and index), or a page. names.h makes the keys.
+// Identifies a segment's two objects (batches and index), or a Page of the manifest. names.h makes
+// the keys.
 struct ObjectId {
   // The key prefix under which the object lies. Empty means the prefix of the manifest or page that
   // holds this id. A manifest owns all objects that it names, under any prefix.
@@ -66,8 +67,8 @@ struct Segment {
   std::int8_t merges = 0;
   base::Timestamp first_copied{0};
   base::Timestamp last_copied{0};
-  // The encoded index, if the manifest holds it in place of an index object. Always empty in a
-  // page.
+  // The segment's encoded Index, if the manifest holds it in place of an index object. Always empty
+  // for a segment that is listed in a Page.
   base::SharedBytes inline_index;
 
   [[nodiscard]] base::Offset end() const { return chunks.back().end; }
@@ -140,7 +141,7 @@ struct Garbage {
   friend bool operator==(const Garbage&, const Garbage&) = default;
 };
 
-// The state of a manifest. The numbers are stored (frozen).
+// The state of a manifest. The numbers are stored, and must not change.
 enum class State : std::int8_t {
   kLive = 0,
   // Tiered storage was turned off for the topic. Only garbage is left.
@@ -156,11 +157,12 @@ struct Manifest {
   std::int64_t sequence = 0;
   std::uint64_t nonce = 0;
   State state = State::kLive;
-  // In State::kTakenOver, the id of the cluster that has taken over the objects. The other states
-  // keep a number here: see tiering::switches_of().
+  // In State::kTakenOver, the id of the cluster that has become the owner of the objects. In the
+  // other states it holds a counter that rises when the topic's tiered storage is turned off: see
+  // tiering::switches_of().
   std::string heir;
-  // The epoch of the last leader that wrote the manifest. It is -1 in a manifest that a restore or
-  // a fork has prepared.
+  // The epoch of the last leader that wrote the manifest. It is -1 in a manifest that was prepared
+  // for a restored or forked topic, until a leader writes it.
   base::LeaderEpoch leader_epoch{-1};
   // When the store last had all records below the last stable offset.
   base::Timestamp synced{0};
@@ -176,7 +178,9 @@ struct Manifest {
   base::Offset end{0};
   // True if `end` is the offset to which a leader has truncated the manifest.
   bool was_cut = false;
-  // For a compacted log: its storage::CompactionMarks at the time when its batches were read.
+  // For a compacted log, how far compaction had got when the stored batches were read from it
+  // (storage::CompactionMarks). No record from `compacted_upto` on had caused the removal of an
+  // older one, and no tombstone or marker from `purged_upto` on had been removed for its age.
   base::Offset compacted_upto{0};
   base::Offset purged_upto{0};
   base::ProducerId highest_producer_id{-1};
@@ -186,7 +190,7 @@ struct Manifest {
   // Transactions that were aborted after their records had been copied, as by a restore.
   std::vector<logstate::AbortedTxn> late_aborts;
 
-  // The pages, oldest first.
+  // The pages, oldest first. A page is an immutable object that lists older segments.
   std::vector<PageRef> pages;
   // The segments that follow those in the pages. The last segment is never in a page.
   std::vector<Segment> segments;
@@ -198,8 +202,9 @@ struct Manifest {
   // Returns whether `pages` or `segments` has this id, ignoring its prefix. The segments inside
   // pages are not searched.
   [[nodiscard]] bool names(const ObjectId& id) const;
-  // Returns the higher of `leader_epoch` and the last batch's epoch. A topic that starts from this
-  // manifest needs a moldau.fork.epoch above it.
+  // Returns the higher of `leader_epoch` and the last batch's epoch. A restored or forked topic
+  // that starts from this manifest needs a higher moldau.fork.epoch, the first leader epoch of its
+  // own batches.
   [[nodiscard]] base::LeaderEpoch highest_epoch() const;
   friend bool operator==(const Manifest&, const Manifest&) = default;
 };
@@ -214,8 +219,8 @@ struct Marker {
 // Encodes a Manifest, Page, Index, Marker or OwnerRecord.
 template <class T>
 [[nodiscard]] base::SharedBytes encode(const T& object);
-// Decodes what encode() wrote. The error is a clause that calls the object "it". An accepted object
-// has ascending offsets and valid prefixes in ObjectId::home.
+// Decodes what encode() wrote. The error is a clause for a longer message, and refers to the object
+// as "it". An accepted object has ascending offsets and valid prefixes in ObjectId::home.
 template <class T>
 [[nodiscard]] std::expected<T, std::string> decode(base::Bytes bytes);
 // Returns whether the bytes are a manifest with a correct checksum. If decode() rejects such a

@@ -36,8 +36,8 @@ inline constexpr std::string_view kPageSuffix = ".page";
 [[nodiscard]] std::string partition_prefix(std::string_view cluster_id,
                                            const base::TopicIdPartition& partition);
 [[nodiscard]] std::string manifest_key(std::string_view prefix);
-// Returns the key of the object that records which other prefix the partition at `prefix` has taken
-// over in a restore.
+// Returns the key of the object that records where the objects of the restored partition at
+// `prefix` lie: the prefix of the old partition whose objects it has taken over.
 [[nodiscard]] std::string inheritance_key(std::string_view prefix);
 // Returns the key of a segment's object or of a page. `prefix` is used only if id.home is empty.
 [[nodiscard]] std::string object_key(std::string_view prefix, const ObjectId& id,

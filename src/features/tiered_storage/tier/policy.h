@@ -14,7 +14,8 @@ namespace moldau::tier {
 
 // The number of small segments that are merged into one.
 inline constexpr std::size_t kMergedSegments = 8;
-// Expiry and merging pause while a manifest has at least this many entries of garbage.
+// Expiry and the merging of segments pause while a manifest has at least this many objects that
+// wait for deletion (Manifest::garbage).
 inline constexpr std::size_t kGarbageMax = 1024;
 
 // Returns the offset below which the manifest and a log with these leader epochs have the same
@@ -44,7 +45,8 @@ struct CopyFacts {
   base::Offset stable{0};
   // The base offset of the local segment that holds the last stable offset.
   base::Offset closed{0};
-  // The offset up to which `moldau tier sync` or local retention needs the records uploaded.
+  // The offset up to which the records must be uploaded at once, because `moldau tier sync` or
+  // local retention needs that.
   base::Offset wanted{0};
   std::uint64_t uncopied_bytes = 0;
   // The time since an upload last reached the last stable offset.

@@ -36,9 +36,10 @@ void sort_aborted(std::vector<logstate::AbortedTxn>& aborted);
 class SegmentBuilder {
  public:
   // Starts a segment at the manifest's end. `producers` is the producer state at that offset. Both
-  // must outlive the builder. Each call changes them, so they are unusable after a failure. At the
-  // first batch that a forked topic wrote itself (see `fork`), the producer state changes as it
-  // does in the log.
+  // must outlive the builder. Each call changes them, so they are unusable after a failure. For a
+  // topic that began with another topic's records, `fork` gives the leader epoch at which its own
+  // batches begin. At the first of them, the builder changes the producer state as the log does
+  // (ProducerState::begin_fork()).
   SegmentBuilder(Manifest& manifest, logstate::ProducerState& producers, logstate::ForkEpochs fork,
                  std::size_t chunk_bytes);
 

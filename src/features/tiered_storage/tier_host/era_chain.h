@@ -22,36 +22,44 @@ class EraChain {
     std::optional<config::Era> own;
     std::optional<tiering::StoredEra> stored;
 
-    // Returns true if the store is ahead of the metadata or has diverged from it. The cluster then
-    // has to begin an era as a copy, provided that `own` is its newest era.
+    // Returns true if the era in the store's owner record is ahead of the one in the metadata, or
+    // has diverged from it. Unless `own` is merely outdated, the cluster then runs on copied or
+    // older disks, or another has taken over its store. It has to begin a new era in which it only
+    // reads the store (begin() with `as_copy`).
     [[nodiscard]] bool parted() const;
     [[nodiscard]] bool step_is_wanted() const;
   };
 
   EraChain(BrokerServices& broker, objects::Limit limit) : broker_(&broker), limit_(limit) {}
 
-  // Reads the owner record from the store, and then the era from the metadata.
+  // Reads the era from the owner record, the object in the store that identifies the cluster that
+  // may change it (tier/owner_record.h), and then from the metadata.
   [[nodiscard]] rt::Task<objects::Result<Sides>> read() const;
-  // Takes steps until the store has one of this cluster above `step`, and starts the chain of eras
-  // if there is none. It succeeds without a step if the controller is too old, or if the cluster
-  // has its deletions on hold and has no chain: the original cluster would find a new chain, and
-  // take itself for the copy.
+  // Raises the era's step counter, in the metadata and then in the store, until the store has a
+  // step of this cluster above `step`. It creates the first era if the metadata has none. It
+  // succeeds without a step if the controller is too old. It also does so if the cluster has no
+  // era, and has suspended its deletions because it may run on copied disks: the original cluster
+  // would find the new owner record, and take itself for the copy.
   [[nodiscard]] rt::Task<Done> step_beyond(std::int64_t step) const;
-  // Steps beyond the step in this metadata image. Does nothing if the image's cluster takes no
-  // steps.
+  // Calls step_beyond() with the era's step in this metadata image. Does nothing unless
+  // metadata::takes_era_steps() is true for the image.
   [[nodiscard]] rt::Task<Done> step_beyond(ImagePtr image) const;
-  // Adds a request to the owner record, which a running owner fulfils by taking a step. The era in
-  // the record does not change.
+  // Asks the cluster that owns the store to show that it still runs, by adding a request to the
+  // owner record. A running owner responds by raising its era's step. The request does not change
+  // the era in the record.
   [[nodiscard]] rt::Task<Done> ask_for_step(Sides sides) const;
-  // Begins an era whose leader epochs lie above those of both the metadata and the store. At least
-  // one of the two must have an era. It writes only the metadata.
+  // Begins a new era, whose leader epochs lie above those of both the metadata and the store. At
+  // least one of the two must have an era. With `as_copy`, the cluster may only read the store in
+  // that era. It writes only the metadata.
   [[nodiscard]] rt::Task<Done> begin(Sides sides, bool as_copy) const;
-  // Records in the metadata whether the cluster is suspected of being a copy, provided that the era
-  // is still `own`. `doubt` is a value of metadata::doubt_of(). A controller before release 0.9.0
-  // stores no such value, which is not an error.
+  // Records in the metadata whether the cluster is suspected of running on copies of another
+  // cluster's disks, provided that its era is still `own`. `doubt` is a value of
+  // metadata::doubt_of(). A controller before release 0.9.0 stores no such value, which is not an
+  // error.
   [[nodiscard]] rt::Task<Done> set_doubt(std::optional<config::Era> own,
                                          std::string_view doubt) const;
-  // Makes a cluster that is only suspected of being a copy the store's owner, without a new era.
+  // Makes the cluster the store's owner if it is only suspected of running on copied disks. It
+  // clears the suspicion and raises the era's step, without beginning a new era.
   [[nodiscard]] rt::Task<Done> confirm(std::optional<config::Era> own) const;
 
  private:

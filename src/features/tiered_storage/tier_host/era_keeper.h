@@ -15,7 +15,8 @@
 
 namespace moldau::broker {
 
-// The longest interval at which a broker reads the store's owner record.
+// The longest interval at which a broker reads the owner record, the object that identifies the
+// cluster that may change the store.
 inline constexpr base::Duration kEraLookTime = std::chrono::seconds(5);
 
 class EraKeeper {
@@ -23,42 +24,48 @@ class EraKeeper {
   EraKeeper(BrokerServices& broker, base::Duration look_interval);
 
   [[nodiscard]] const tiering::StoreOwnership& ownership() const { return ownership_; }
-  // Returns true if the metadata's era, its support for steps, or its suspicion of being a copy has
-  // changed since the last compare().
+  // Returns true if one of these has changed in the metadata since the last compare(): the
+  // cluster's config::Era, metadata::takes_era_steps(), or the suspicion that the cluster runs on
+  // copied disks (metadata::doubt_of()).
   [[nodiscard]] bool is_outdated() const;
-  // Call this after each new metadata image. Returns true if a step is due at once, mainly because
-  // the retention of topics has changed: disks with the former settings must not pass for the
-  // original.
+  // Compares the new metadata image with the previous one; call it after each image. Returns true
+  // if step() is due at once, mainly because the retention of topics has changed. The step lets the
+  // store expose a copy of the disks that still has the former settings.
   [[nodiscard]] bool take_settings();
 
-  // Records how often this broker has changed the store. A step follows a change, at most once in
-  // `look_interval`, so that older disks are behind the owner record too. An idle cluster takes no
-  // steps.
+  // Records how often this broker has changed the store. After a change, step() writes a new step
+  // to the owner record, at most once in `look_interval`, so that disks from before the change are
+  // recognized as outdated. An idle cluster takes no steps.
   void take_changes(std::uint64_t count) { changes_ = count; }
-  // Returns true if the steps of other brokers repeatedly fail to arrive in this broker's store,
-  // which means that they use another one.
+  // Returns true if the owner record in this broker's store repeatedly lacks the steps (updates of
+  // the cluster's config::Era) that other brokers have written. That means that they use another
+  // store.
   [[nodiscard]] bool sees_other_store() const;
-  // Notifies the controller if this broker's disk, path or address has changed, so that the cluster
-  // may be a copy. Each check of the store begins with this call, also while the store is
-  // unreachable: the controller must know before anybody lowers moldau.version.
+  // Notifies the controller if this broker's disk, path or address has changed, which means that
+  // the cluster may run on copied disks. Each check of the store begins with this call, also while
+  // the store is unreachable: the controller must know before anybody lowers moldau.version.
   rt::Task<> report_move(rt::StopToken token);
-  // Compares the metadata with the owner record and updates the ownership, without taking a step.
-  // Returns true if this cluster may be the owner, in which case step() is to follow.
+  // Compares the config::Era in the metadata with the one in the store's owner record, and updates
+  // ownership(), without taking a step. Returns true if this cluster may be the store's owner, in
+  // which case the caller calls step() next.
   [[nodiscard]] rt::Task<bool> compare(rt::StopToken token);
-  // Begins an era as a copy, and returns false if that fails. Call it only while
-  // StoreOwnership::is_parting is set.
+  // Begins a new config::Era in which this cluster counts as a copy of another, and may only read
+  // the store. Returns false if that fails. Call it only while StoreOwnership::is_parting is set,
+  // that is, while the store is ahead of the metadata.
   [[nodiscard]] rt::Task<bool> part(rt::StopToken token);
-  // Takes a step if one is due.
+  // Takes a step if one is due: raises the counter of the cluster's config::Era in the metadata and
+  // in the store, which proves that this broker may change the store.
   rt::Task<> step(rt::StopToken token);
-  // Allows writes in place of step(): a full store accepts no step, and only deletions make room.
+  // Lets this broker change the store without the proof that step() gives. It is for a full store,
+  // which accepts no write of the owner record, and in which only deletions make room.
   void allow_without_step() { ownership_.barred.clear(); }
 
  private:
   [[nodiscard]] EraChain chain(rt::StopToken token) const;
   void measure_lag(const config::Era& before);
   rt::Task<> open_doubt(rt::StopToken token) const;
-  // Decides the ownership for a broker whose disk, path or address has changed, and that has seen
-  // no step since.
+  // Decides whether this broker may change the store when its disk, path or address has changed,
+  // and the cluster has taken no step since the broker's start.
   [[nodiscard]] rt::Task<tiering::StoreOwnership> judge_move(rt::StopToken token);
 
   BrokerServices* broker_;
@@ -81,7 +88,8 @@ class EraKeeper {
   std::int64_t lagged_at_ = 0;
   base::Instant lags_count_until_;
   bool takes_steps_ = false;
-  // The value of metadata::doubt_of() at the last compare().
+  // Whether the cluster was suspected of running on copied disks (metadata::doubt_of()) at the last
+  // compare().
   std::string doubt_;
   bool proven_ = false;
   // The image that take_settings() saw last.
