@@ -22,7 +22,8 @@ struct DirectorySigns {
   std::string path;
   bool unreadable = false;
   bool formatted = false;
-  bool has_log = false;  // The directory has a metadata log with more than formatting writes.
+  // The directory has a metadata log with a file that formatting does not create.
+  bool has_log = false;
   // The directory has partitions, an offset checkpoint, a journal, or a clean shutdown marker.
   bool has_run = false;
   bool has_files = false;    // The directory has a file that formatting does not write.
@@ -43,8 +44,8 @@ struct DirectorySigns {
 // and no directory has the log. Returns nullopt if it may start.
 [[nodiscard]] std::optional<std::string> metadata_log_problem(
     std::span<const DirectorySigns> directories);
-// Returns whether a node that may start does so with a new metadata log although it has run before,
-// because the operator has discarded the old log.
+// Returns whether the node has run before but starts with a new metadata log, because the operator
+// has discarded the old one. Call it only for a node that may start.
 [[nodiscard]] bool gave_up_metadata_log(std::span<const DirectorySigns> directories);
 
 // Creates the metadata log's folder in `directory`, with the file that flags a restored voter

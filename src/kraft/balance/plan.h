@@ -16,12 +16,13 @@
 namespace moldau::balance {
 
 // A broker receives at most this many replicas at once. Moves that only even out replica counts may
-// use half of the limit, and tiered partitions may use half of either number.
+// use half of this limit. Moves of tiered partitions may use half of the limit that applies.
 inline constexpr int kIncomingMax = 20;
 // One round of balancing changes the order of at most this many replica lists without moving data.
 inline constexpr int kReordersMax = 1000;
-// Moves that relieve a full disk or even out counts keep their target this many percentage points
-// below the disk limit, so that the next write does not undo them.
+// Moves that relieve a full disk or even out replica counts must leave the receiving broker's disks
+// this many percentage points below Settings::disk_percent, so that the next write does not undo
+// them.
 inline constexpr int kDiskMarginPercent = 5;
 
 // Why a replica moves. The first five are the goals of a rebalance, by priority: replace dead
@@ -67,9 +68,10 @@ struct Obstacle {
 };
 
 struct Settings {
-  // True if no operator reviews the plan before it runs. The plan then copies only from partitions
-  // whose ISR can commit, waits out restarts and outages, moves followers first, tolerates an
-  // imbalance of 10 % in totals, and cancels moves.
+  // True if no operator reviews the plan before it runs. The plan then copies only partitions whose
+  // ISR meets the topic's minimum, waits for the end of broker restarts and outages, and moves
+  // followers before leaders. It also tolerates an imbalance of 10 % in the brokers' total counts,
+  // and cancels running moves that are stuck.
   bool automatic = false;
   // True to plan only the moves that may start at once, within kIncomingMax and kReordersMax.
   bool one_round = false;

@@ -1,10 +1,12 @@
-// ClockJudge finds the time on which most nodes agree. The active controller has it, but that
-// node's wall clock is one voice among the others: reports are compared on its monotonic clock.
+// ClockJudge finds the time on which most nodes' clocks agree, from the nodes' reports. It runs on
+// the active controller, but that node's wall clock counts no more than any other: the reports are
+// compared by way of its monotonic clock.
 //
-// All nodes that report have a say, and so have the voters and brokers that have registered with
-// metadata::kExpiryFeature. Otherwise the first node to start would be right whatever its clock
-// says. Without a majority the verdict has bounds. The lower one rests on the last agreed time,
-// which NoOpRecords carry to the next controller and over a restart. Pure.
+// The majority is counted among all nodes that report, and also the voters and brokers that have
+// registered with metadata::kExpiryFeature. Otherwise the first node to start would be right
+// whatever its clock says. Without a majority, the verdict gives only bounds for the time. The
+// lower bound rests on the last agreed time, which is stored in NoOpRecords so that it survives a
+// change of controller and a restart. Pure.
 #pragma once
 
 #include <chrono>
@@ -23,15 +25,18 @@
 
 namespace moldau::controller {
 
-// Clocks agree when they are no further than this from the middle one.
+// A clock agrees with the others if it is no further than this from their median.
 inline constexpr base::Milliseconds64 kClockAgreement = std::chrono::seconds(30);
-// So long a report counts, and so long it may have been on its way.
+// A node's report of its clock counts for this long. It is also the longest that a report may have
+// been on its way.
 inline constexpr base::Milliseconds64 kClockReportLife = std::chrono::seconds(10);
-// A clock that is further than this from the last agreed time has more likely leapt than slept.
+// The longest credible outage of the cluster. If a clock is further than this from the last agreed
+// time, it is more likely that the clock has jumped than that so much time has passed.
 inline constexpr base::Milliseconds64 kClockOutageMax = std::chrono::days(180);
 inline constexpr std::size_t kJudgedClocksMax = 10'000;
 
-// The middle one of `times`, if more than half of the `nodes` agree with it.
+// Returns the median of `times` if more than half of all nodes agree with it, and otherwise
+// nullopt. `nodes` is the number of nodes, including those without a time.
 [[nodiscard]] std::optional<base::Timestamp> time_of_majority(std::vector<base::Timestamp> times,
                                                               std::size_t nodes);
 
@@ -40,14 +45,17 @@ class ClockJudge {
   [[nodiscard]] wire::ClockVerdict judge(const wire::ClockReport& report,
                                          const metadata::Image& image,
                                          std::span<const base::BrokerId> voters, base::Instant now);
-  // These two act on a batch that ends in a NoOpRecord.
+  // write_to() adds the agreed time, if there is one, as a tagged field to the NoOpRecord at the
+  // end of `batch`. replay() reads it from there as the last agreed time. Both do nothing if the
+  // batch does not end in a NoOpRecord.
   void write_to(std::span<metadata::Record> batch, base::Instant now) const;
   void replay(std::span<const metadata::Record> batch, base::Instant now);
 
  private:
   struct Heard {
     base::Instant at;
-    // The node's wall clock less this monotonic one. Nothing when its report may have been late.
+    // The node's wall clock minus the controller's monotonic clock. Nullopt if the node's report
+    // may have been delayed.
     std::optional<std::int64_t> offset_ms;
     bool wrong = false;
   };
@@ -60,7 +68,8 @@ class ClockJudge {
                                                               const metadata::Image& image) const;
 
   std::map<base::BrokerId, Heard> heard_;
-  // The last agreed time less this monotonic clock. It lags by as long as no controller has run.
+  // The last agreed time minus the controller's monotonic clock. After a time without an active
+  // controller, it is too low by the length of that time.
   std::optional<std::int64_t> agreed_offset_ms_;
 };
 

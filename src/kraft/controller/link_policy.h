@@ -21,14 +21,14 @@ class LinkPolicy {
 
   virtual ~LinkPolicy() = default;
 
-  // Is called before the controller decides on a change of a link. It adds to `change` what follows
-  // from it, or returns an error to reject it.
+  // Is called before the controller decides on a request to change a cluster link. It adds to
+  // `change` the further changes that follow from the request, or returns an error to reject it.
   [[nodiscard]] virtual std::optional<metadata::TopicError> complete(
       const metadata::Image& /*image*/, wire::ChangeLinksRequest::Change& /*change*/) const {
     return std::nullopt;
   }
-  // Returns the settings to store together with `records`, which delete topics or set their
-  // cleanup.policy. The records are not applied to `image` yet.
+  // Returns the ConfigRecords that the link feature wants stored together with `records`, which
+  // delete topics or set their cleanup.policy. `records` are not applied to `image` yet.
   [[nodiscard]] virtual Notes notes_for(const metadata::Image& /*image*/,
                                         const config::Layers& /*layers*/,
                                         std::span<const metadata::Record> /*records*/) const {

@@ -24,8 +24,9 @@ struct EpochFingerprint {
   friend bool operator==(const EpochFingerprint&, const EpochFingerprint&) = default;
 };
 
-// While the voters change their listeners a peer may use another one, with another security
-// protocol, and must not dial this address.
+// The address at which the sender listens, with the name of that listener. While the voters change
+// their listeners, a peer may use another listener, with another security protocol. Such a peer
+// must not connect to this address.
 struct AnnouncedAddress {
   std::string listener;  // the sender's first controller listener
   HostPort at;
@@ -34,13 +35,18 @@ struct AnnouncedAddress {
 
 struct LogIdentity {
   ReplicaKey replica;
-  std::optional<base::Timestamp> founded;  // see Committed
-  // Where the sender's log has the voters, if the sender is one of them.
+  // The timestamp of the log's first batch; see Committed::founded.
+  std::optional<base::Timestamp> founded;
+  // The offset of the latest voter set in the sender's log. Set only if the sender is a voter.
   std::optional<base::Offset> voters_offset;
   std::optional<EpochFingerprint> mark;
-  EpochHistory history;      // of what is committed; left out of the fetches of a working quorum
-  EpochHistory uncommitted;  // the rest of the log; only in a vote request
-  std::optional<ProgressReport> testimony;  // releases up to 0.6.2 send none
+  // The leader epochs of the committed records, with their offsets. It is left out of the fetches
+  // of a working quorum.
+  EpochHistory history;
+  // The leader epochs of the rest of the log. It is sent only in a vote request.
+  EpochHistory uncommitted;
+  // What the sender knows of each voter's progress (witness.h). Releases up to 0.6.2 send none.
+  std::optional<ProgressReport> testimony;
   std::optional<AnnouncedAddress> address;  // where a voter of a dynamic quorum listens now
   friend bool operator==(const LogIdentity&, const LogIdentity&) = default;
 };
@@ -51,7 +57,8 @@ struct Committed {
   // The timestamp of the batch at offset 0. A replica that starts from a snapshot takes it from its
   // leader. It stays unknown if every replica deleted that batch without noting it.
   std::optional<base::Timestamp> founded;
-  EpochHistory trimmed;  // of the offsets below the start of the log
+  // The leader epochs of the deleted records below the start of the log.
+  EpochHistory trimmed;
   VoterProgress witnessed;
   friend bool operator==(const Committed&, const Committed&) = default;
 };

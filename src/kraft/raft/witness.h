@@ -38,8 +38,8 @@ struct VoterProgress {
 // What a replica sends to its peers in each Raft message, so that they can detect restored voters.
 struct ProgressReport {
   VoterProgress witnessed;
-  // True if the sender has not met a leader since its start. Its disk may then have been restored
-  // without its knowing.
+  // True if the sender has had no contact with a leader since it started. Its disk may then have
+  // been restored without its knowing.
   bool just_started = false;
   // True if the operator has told the sender to count the votes of restored voters, at the risk of
   // losing metadata.

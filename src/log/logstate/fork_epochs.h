@@ -1,5 +1,6 @@
-// A fork or a restored topic begins with batches from another topic. ForkEpochs says at which
-// leader epoch its own batches begin, and which earlier producers may continue. A value; any loop.
+// A fork (a new topic made from the records that another had at some time) or a restored topic
+// begins with batches from another topic. ForkEpochs says at which leader epoch the topic's own
+// batches begin, and which producers of the other topic may continue to write. A value; any loop.
 #pragma once
 
 #include "base/ids.h"

@@ -1,7 +1,7 @@
 // An AsideFile is a file with batches that belong to no log: records that a replica has truncated,
-// a segment of a "-stray" directory, or bytes that were taken out of a segment as damaged. Storage
-// lists these files. Replication removes those that an in-sync replica makes needless. Use on the
-// node's first loop.
+// a segment of a "-stray" directory, or bytes that were taken out of a segment as damaged. The
+// storage module lists these files, and the replication code removes those whose records an in-sync
+// replica has too. Use on the node's first loop.
 #pragma once
 
 #include <cstdint>
@@ -26,10 +26,12 @@ struct AsideFile {
   base::TopicPartition partition;
   base::TopicId topic_id;  // set only for kStray
   std::uint64_t bytes = 0;
-  // True once the disk has had less spare space than all such files on it take.
+  // True once the disk has been short of space: its spare space was less than the total size of its
+  // AsideFiles.
   bool crowds = false;
 
-  // Replication's progress with the file. Storage resets it when `crowds` becomes true.
+  // The state of the replication code's attempts to find the file's records on an in-sync replica,
+  // so that the file can be removed. The storage module resets it when `crowds` becomes true.
   struct Standing {
     bool stays = false;  // the file is kept, so no replica waits for its space
     int attempts = 0;

@@ -17,8 +17,9 @@ namespace moldau::storage {
 // Whether, and for how long, the records that a truncation removes are kept in a file.
 enum class Keep : std::uint8_t {
   kNothing,
-  // The records lie above the replica's high watermark. They may still be committed, since that
-  // lags. But nearly every failover leaves such records, so their files expire.
+  // The records lie above the replica's high watermark. They may have been committed all the same,
+  // since the high watermark lags. But nearly every failover leaves such records, so their files
+  // expire.
   kUnconfirmed,
   kCommitted,  // the files do not expire
 };

@@ -10,9 +10,9 @@
 
 namespace moldau::storage {
 
-// Returns the bytes of the snapshot. A clock that is not confirmed may be behind, and producers
-// would then expire early. So with such a clock they get a time in the future, which the first
-// check for expiry replaces.
+// Returns the bytes of the snapshot. While the cluster has not confirmed this node's clock, the
+// clock may be behind, and producers stamped with it would expire early. So the producers then get
+// a time in the future, which the first check for expiry replaces.
 [[nodiscard]] inline base::SharedBytes encode_producers(const logstate::ProducerState& producers,
                                                         const rt::Loop& loop) {
   const rt::TimeBounds time = loop.time_bounds();

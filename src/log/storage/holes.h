@@ -22,7 +22,7 @@ struct Hole {
 
 struct Holes {
   std::vector<Hole> all;  // ascending
-  // If the log's first files are missing, the offset from which they are.
+  // If the log's first segment files are missing, the offset at which the missing records begin.
   std::optional<base::Offset> missing_from;
   // The lowest offset of any other loss for which the log has no placeholder.
   std::optional<base::Offset> unplaced;

@@ -11,8 +11,8 @@
 
 namespace moldau::storage {
 
-// Removes the metadata log's entry from the checkpoint. The entries of the partitions stay, because
-// they show a replica which records it must not give up.
+// Removes the metadata log's entry from the checkpoint of high watermarks in `directory`. The
+// entries of the partitions stay, because they show a replica which records it must not discard.
 [[nodiscard]] rt::Task<std::expected<void, std::string>> forget_metadata_high_watermark(
     rt::Disk* disk, std::string directory);
 

@@ -13,8 +13,9 @@ struct Recipient {
   enum class Pace : std::uint8_t { kUnknown, kPrompt, kSlow };
 
   Pace pace = Pace::kUnknown;  // how fast the client read its last large response
-  // The bytes for which this connection has been allowed to overtake the queue. The owner keeps
-  // this charge until the bytes are sent.
+  // The bytes for which this connection has been allowed to overtake the queue, charged to a
+  // reserve of the AnswerBudget. The owner of this Recipient keeps the charge until the bytes are
+  // sent.
   Allowance::Charge pass;
 };
 

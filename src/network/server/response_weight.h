@@ -26,15 +26,16 @@ class ResponseWeight {
     }
   }
   [[nodiscard]] std::size_t bytes() const {
-    // The first bytes count in full, so a large response never takes the reserve of the small ones.
+    // The first mapped bytes count in full, so that a large response never counts as a small one
+    // and takes the memory that the AnswerBudget reserves for those.
     const std::size_t in_full = std::min(mapped_, AnswerBudget::kFetchBytesMin);
     return copied_ + std::max(of_mappings_, in_full + (mapped_ - in_full) / kMappedPart);
   }
 
  private:
   static constexpr std::size_t kMappedPart = 8;
-  // The least that one file mapping counts. It keeps a file open, and Linux gives a process only
-  // 65,530 mappings.
+  // The least number of bytes that one file mapping counts as, because a mapping keeps a file open,
+  // and Linux gives a process only 65,530 mappings.
   static constexpr std::size_t kMappingBytes = std::size_t{64} << 10;
   static_assert(AnswerBudget::kFetchBytesMin > AnswerBudget::kSmallBytes);
 

@@ -45,27 +45,30 @@ class Seat {
   Seat& operator=(const Seat&) = delete;
   ~Seat();
 
-  // Counts the seat in a pool without checking `max`, for a limit that other code enforces.
+  // Counts this connection in a pool without checking `max`, for a limit that other code enforces.
   void count_in(SeatPool& pool, std::size_t max);
-  // Takes `units` of the pool, or returns false if it is full. `extra` more seats may be taken
-  // beyond `max`, but give_to() gives those to no principal.
+  // Takes `units` of the pool for this connection, or returns false if it is full. `extra` more
+  // connections are let in beyond `max`, but give_to() lets no principal keep one of those.
   [[nodiscard]] bool try_take(SeatPool& pool, std::size_t units, std::size_t max,
                               std::size_t extra);
-  // Registers the seat as a stranger; call it after count_in() and try_take(). If strangers have
-  // nearly filled a pool, the address that has most of them loses its oldest seat.
+  // Registers this connection as one that has not logged in yet; call it after count_in() and
+  // try_take(). If such connections have nearly filled a pool, it evicts the oldest one of the
+  // client address that has most of them.
   void await_login(StrangersByPool& strangers, const std::string& address, std::size_t loops);
-  // Returns a token that stops when another connection's await_login() evicts this seat.
+  // Returns a token that stops when another connection's await_login() evicts this connection.
   [[nodiscard]] rt::StopToken lost() { return rt::StopToken(lost_); }
 
-  // Assigns the seat to the principal that has logged in. Returns false if that principal already
-  // has its share of a pool, or if the seat is only for nodes.
+  // Counts this connection against the principal that has logged in. Returns false if that
+  // principal already has its share of a limit on connections, or if `only_for_nodes` is set.
   [[nodiscard]] bool give_to(base::PoolOwner owner);
   // Counts a rejected client for the pool that had no room. Call it after give_to() has failed.
   void note_refusal(base::Instant now) const;
   void give_to_node();
 
   bool only_for_nodes = false;
-  // A node's login gets the seat whatever its client id: see Admission::exempt.
+  // True if nodes are exempt from max.connections on this connection's listener
+  // (Admission::exempt). A login with a principal that nodes use then counts as a node's, whatever
+  // its client id.
   bool exempt = false;
 
  private:

@@ -1,5 +1,6 @@
-// Creates the RemoteStorage of a loop, and lets the parts of tiered storage find the objects behind
-// the broker's interfaces. Call each function on the loop of its argument.
+// Creates the RemoteStorage of an event loop, and gives the code of tiered storage access to its
+// own classes (TieredPartitions, Tier, TieredLog), which the broker knows only through interfaces.
+// Call each function on the loop that owns its argument.
 #pragma once
 
 #include <memory>

@@ -22,8 +22,8 @@ class StoreProof {
   // that says why the store cannot be read.
   [[nodiscard]] rt::Task<std::string> check_marker(rt::StopToken token);
   // Returns an empty string if the store honours conditional writes, and otherwise a clause that
-  // says why it cannot be written. Call it after check_marker(). Once the probe has passed, further
-  // calls do not use the store.
+  // says why it cannot be written. Call it after check_marker(). It tests the store with trial
+  // writes. Once that test has passed, further calls do not use the store.
   [[nodiscard]] rt::Task<std::string> check_conditions(rt::StopToken token);
   // Returns true if the last check_conditions() failed for lack of space.
   [[nodiscard]] bool found_full() const { return found_full_; }

@@ -80,8 +80,8 @@ class TieredPartitions {
   // Calls `visit` for each partition in the order of their ids, including partitions whose tiered
   // storage was turned off.
   void for_each(const std::function<void(TieredPartition&)>& visit) const;
-  // Returns the topics whose deletion has removed a tiered partition of this loop since the last
-  // call.
+  // Returns the ids of the deleted topics that had a tiered partition on this loop. Each call
+  // returns those that were deleted since the last call.
   [[nodiscard]] std::set<base::TopicId> take_deleted() { return std::exchange(deleted_, {}); }
   // Stops the timer and the downloads. Call it after the partitions have stopped.
   rt::Task<> stop();

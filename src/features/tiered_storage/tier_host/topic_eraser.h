@@ -1,6 +1,7 @@
-// TopicEraser deletes the objects of deleted topics. It first writes a deletion note for each topic
-// to the store, and from then on any broker can finish the work. A fork whose objects were copied
-// but whose topic was never created counts as deleted. Loop 0.
+// TopicEraser deletes the objects of deleted topics from the object store. For each topic it first
+// writes a deletion note, an object that says that the topic is deleted, and from then on any
+// broker can finish the work. It also deletes the objects of a failed fork (a new topic made from
+// another's records), whose objects were copied but whose topic was never created. Loop 0.
 #pragma once
 
 #include <cstdint>
@@ -20,8 +21,9 @@ class TopicEraser {
   TopicEraser(BrokerServices& broker, PendingDeletions& pending, rt::StopToken token)
       : broker_(&broker), pending_(&pending), limit_{.token = token} {}
 
-  // Writes the pending deletion notes, and deletes the objects of the noted topics. Call it only
-  // after the store is verified. A failure of one topic does not stop the others.
+  // Writes a deletion note for the topics in PendingDeletions, and deletes the objects of all
+  // topics that have such a note. Call it only after StoreProof has verified the store. A failure
+  // of one topic does not stop the others.
   [[nodiscard]] rt::Task<objects::Result<void>> erase();
   // Deletes some segments of deleted topics in a store that is too full to accept a deletion note
   // or a manifest. Returns true if it has deleted any.

@@ -42,8 +42,8 @@ struct Stored {
 struct CutTerms {
   base::Offset end{0};
   base::LeaderEpoch writer{0};
-  // If true, a batch that reaches beyond `end` keeps its records below `end`, as in a fork. If
-  // false, the whole batch is dropped.
+  // If true, a batch that reaches beyond `end` keeps its records below `end`, as when a topic is
+  // forked (copied up to a point in its past). If false, the whole batch is dropped.
   bool inside_batch = false;
   // When the truncated objects may be deleted. Nullopt means that they belong to another manifest,
   // and are left alone.
@@ -60,14 +60,14 @@ class Archive {
   [[nodiscard]] const std::string& prefix() const { return prefix_; }
 
   [[nodiscard]] rt::Task<Result<Stored>> load() const;
-  // Writes the manifest if the stored one still has next.version, or creates it if that is nullopt.
-  // After a write whose outcome is unknown, it reads the manifest to learn the outcome. After any
-  // error, call load() again. Unless `keeps_inline` is set, inline indexes are first written as
-  // objects, which every release can read.
+  // Writes next.manifest if the stored manifest still has next.version, or creates it if that is
+  // nullopt. After a write whose outcome is unknown, it reads the manifest to learn the outcome.
+  // After any error, call load() again. Unless `keeps_inline` is set, segment indexes that are
+  // embedded in the manifest are first written as separate objects, which every release can read.
   [[nodiscard]] rt::Task<Result<Stored>> commit(Stored next, bool keeps_inline = false) const;
 
-  // Reads a page, including its expired segments. If the page's id has a prefix (`home`), its
-  // segments get one too.
+  // Reads a page, an object that lists older segments (tier/manifest.h), including its expired
+  // segments. If the page's id has a key prefix of its own (`home`), its segments' ids get one too.
   [[nodiscard]] rt::Task<Result<tier::Page>> read_page(tier::PageRef page) const;
   // Returns all segments that have not expired, oldest first.
   [[nodiscard]] rt::Task<Result<std::vector<tier::Segment>>> all_segments(
@@ -94,26 +94,29 @@ class Archive {
   [[nodiscard]] rt::Task<Result<tier::PageRef>> write_page(tier::Page page,
                                                            base::LeaderEpoch writer,
                                                            std::uint32_t dropped = 0) const;
-  // Moves the entries of older segments into pages, if the manifest has many.
+  // Keeps the manifest small: if it lists many segments, this moves the entries of the older ones
+  // into separate objects, called pages.
   [[nodiscard]] rt::Task<Result<void>> seal_pages(tier::Manifest* manifest,
                                                   base::LeaderEpoch writer) const;
   // Returns the manifest truncated to terms.end, without committing it. The segment that holds that
-  // offset is written again under this prefix, and so is each segment whose index lists a truncated
-  // abort marker.
+  // offset is written again under this Archive's prefix, and so is each segment whose index lists
+  // an abort marker that the truncation removes.
   [[nodiscard]] rt::Task<Result<tier::Manifest>> cut(tier::Manifest manifest, CutTerms terms) const;
-  // Puts `fresh` in the place of the segment with the same base offset, which becomes garbage.
+  // Puts `fresh` into the manifest in place of the segment with the same base offset. The old
+  // segment becomes garbage, which may be deleted at the time `garbage_due`.
   [[nodiscard]] rt::Task<Result<void>> replace(tier::Manifest* manifest, tier::Segment fresh,
                                                base::Timestamp garbage_due) const;
-  // Merges the manifest's last `count` segments into one. `newest` is the last segment, both before
-  // and after the call. It is not uploaded yet, so a merge costs no extra write. `batches` holds
-  // the batches of the other segments. An error leaves `manifest` and `newest` unchanged.
+  // Merges the manifest's last `count` segments into one. `newest` is the manifest's last segment,
+  // and becomes the merged one. It is not uploaded yet, so a merge costs no extra write. `batches`
+  // holds the batches of the other segments to merge. An error leaves `manifest` and `newest`
+  // unchanged.
   [[nodiscard]] rt::Task<Result<void>> merge(tier::Manifest* manifest, std::size_t count,
                                              base::ByteChain batches, tier::BuiltSegment* newest,
                                              base::Timestamp garbage_due) const;
 
-  // Records in the store that this partition has taken over the prefix `from`. A partition owns all
-  // objects under the prefixes that it or a predecessor has taken over, also when its manifest
-  // names none there.
+  // Records in the store that this partition has taken over the objects under the key prefix
+  // `from`. A partition owns all objects under such a prefix, and under the prefixes that the
+  // former owner had taken over in turn, even if its manifest names none of them.
   [[nodiscard]] rt::Task<Result<void>> note_inheritance(std::string from) const;
   [[nodiscard]] rt::Task<Result<std::set<std::string>>> inherited_prefixes(
       const tier::Manifest* manifest) const;
@@ -126,10 +129,11 @@ class Archive {
   // Reads the batches of a segment that no manifest names. Their checksum is not known, so two
   // downloads must agree.
   [[nodiscard]] rt::Task<Result<base::SharedBytes>> read_unnamed(tier::ObjectId id) const;
-  // Deletes objects that no manifest names. The keys must have been listed right after a commit,
-  // with no write under way, and none may belong to a later leader.
+  // Deletes objects that no manifest names. The keys must have been listed right after a commit of
+  // the manifest, with no write under way, and none may have been written by a later leader.
   [[nodiscard]] rt::Task<Result<void>> remove_orphans(std::vector<std::string> keys) const;
-  // Commits a manifest that says that the topic is deleted, and in which all objects are garbage.
+  // Commits a manifest that says that the topic is deleted, and that lists all objects as garbage
+  // (to be deleted).
   [[nodiscard]] rt::Task<Result<Stored>> close(Stored stored) const;
   // Deletes all objects of a deleted topic's partition, except for a manifest that records the
   // deletion. It skips a partition that another cluster has taken over. Several brokers may do this
@@ -148,8 +152,8 @@ class Archive {
                                                         CutTerms terms) const;
   [[nodiscard]] rt::Task<Result<void>> forget_later_aborts(tier::Manifest* manifest,
                                                            CutTerms terms) const;
-  // Returns the segments that become garbage together with a page. A lost page gives none, so its
-  // segments become orphans.
+  // Returns the segments that are to be deleted together with the page that `garbage` names. If the
+  // page is lost, it returns none, and the page's segments stay in the store as orphans.
   [[nodiscard]] rt::Task<Result<tier::Page>> segments_in(tier::Garbage garbage) const;
   [[nodiscard]] rt::Task<Result<void>> remove_all(std::vector<std::string> keys) const;
   [[nodiscard]] rt::Task<Result<tier::Page>> read_page_at(tier::ObjectId id) const;

@@ -1,6 +1,6 @@
-// A replica cannot compare the batches whose local segments it has deleted. So it keeps a few facts
-// of the manifest that it relied on, the storage::TierBasis, and checks later manifests against
-// them. Pure; any loop.
+// Once a replica has deleted its local segments, it cannot compare their batches with the object
+// store any more. So it keeps a few facts about the manifest that it relied on at the time, the
+// storage::TierBasis. These functions check later manifests against those facts. Pure; any loop.
 #pragma once
 
 #include <cstdint>
@@ -12,14 +12,16 @@ namespace moldau::tiering {
 
 [[nodiscard]] storage::TierBasis basis_of(const tier::Manifest& manifest);
 
-// Returns true if the log relies on objects from after tiered storage was last turned on, while
-// `found` is a manifest from before. `switches` is the topic's metadata::tier_switches().
+// Returns true if `found` is a manifest from before tiered storage was last turned off and on again
+// for the topic, while the log relies on objects that were uploaded since. `switches` is the
+// topic's metadata::tier_switches(), which rises each time that tiered storage is turned off.
 [[nodiscard]] bool is_back_at_earlier_tier(const storage::TierBasis& basis,
                                            const tier::Manifest& found, std::int64_t switches);
 
-// Returns true if a cluster that took over the store has replaced compacted objects from its own
-// log. Equal leader epochs do not show that it knew of every deleted key: a copy of the disks may
-// use the same epochs again.
+// Returns true if another cluster has taken over the store since `basis` was recorded, and has
+// replaced compacted objects in `found` with uploads from its own log. Those may contain keys that
+// this log has deleted. That holds even if their batches have this log's leader epochs, because a
+// cluster that was started from copied disks may use the same epochs again.
 [[nodiscard]] bool is_rewritten_by_other(const storage::TierBasis& basis,
                                          const tier::Manifest& found);
 

@@ -17,7 +17,8 @@ namespace moldau::tiering {
 inline constexpr std::string_view kRemovedTierDebt =
     "its tier was turned off, and the store may still have the records from before";
 
-// Returns the highest metadata::tier_switches() that the manifest's leaders have seen.
+// Returns the highest value of metadata::tier_switches() that the leaders who wrote the manifest
+// have seen. That counter rises each time that tiered storage is turned off for the topic.
 [[nodiscard]] std::int64_t switches_of(const tier::Manifest& manifest);
 void raise_switches(tier::Manifest& manifest, std::int64_t switches);
 // Returns true if tiered storage was turned off for the topic since the manifest was written,
@@ -30,9 +31,10 @@ void raise_switches(tier::Manifest& manifest, std::int64_t switches);
 // Returns whether is_compacted_further() holds and the log has lost none of the stored records, so
 // that it can replace the objects.
 [[nodiscard]] bool is_cleaner_than(const storage::Log& log, const tier::Manifest& stored);
-// Returns whether the log has lost stored records that it must not download, because deleted
-// records would come back for good: the store lacks a tombstone that is purged, or no cleaner would
-// remove them again.
+// Returns whether the log has lost records that the store has, but must not download them, because
+// records that compaction has removed would come back for good. That is so if the log is compacted
+// further than the store, and either it has purged a tombstone that the store never got, or it is
+// not a compacted, fully local log any more, so that no cleaner would remove them again.
 [[nodiscard]] bool cannot_repair_from(const storage::Log& log, const tier::Manifest& stored);
 
 // Returns a clause that says which deleted records the store still has, or an empty string if it

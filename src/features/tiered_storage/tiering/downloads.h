@@ -1,6 +1,7 @@
-// Downloads is a loop's cache of chunks, pages and indexes from the store. A lookup never waits: on
-// a miss it starts a download that outlives the caller, and notifies the caller when the download
-// has ended. One loop.
+// Downloads is a loop's cache of what it has read from the object store: chunks (runs of batches),
+// pages (lists of older segments) and segment indexes; see tier/manifest.h. A lookup never waits:
+// on a miss it starts a download that outlives the caller, and notifies the caller when the
+// download has ended. One loop.
 #pragma once
 
 #include <cstddef>
@@ -73,7 +74,7 @@ class Downloads {
   struct Key {
     base::TopicIdPartition partition;
     std::uint64_t nonce = 0;
-    // The number of a chunk, or the constant in downloads.cc for a page or an index.
+    // The number of a chunk in its segment. A page or an index has a constant from downloads.cc.
     std::int64_t part = 0;
 
     friend auto operator<=>(const Key&, const Key&) = default;
@@ -83,8 +84,8 @@ class Downloads {
     std::size_t bytes = 0;
     std::vector<std::weak_ptr<Downloader>> askers;
   };
-  // Pages and indexes have a pool of their own, so that chunks do not evict the entries that lead
-  // to them.
+  // A part of the cache with its own size limit. Pages and indexes have a pool apart from the
+  // chunks, so that chunks do not evict the entries that are needed to find them.
   struct Pool {
     std::size_t bytes_max = 0;
     std::size_t bytes = 0;

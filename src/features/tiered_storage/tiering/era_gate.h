@@ -19,8 +19,9 @@ struct StoredEra {
   tier::OwnerRecord mark;
   objects::Version version;
 };
-// Reads the owner record of a chain of eras. Returns nullopt if the store has the cluster's marker
-// (its id object), but no such record.
+// Reads the owner record, the object that says which cluster may change the store. `chain` is the
+// id that a cluster shares with all clusters that were started from copies of its disks. Returns
+// nullopt if the store has the cluster's marker (its id object), but no such record.
 [[nodiscard]] rt::Task<Result<std::optional<StoredEra>>> read_era(objects::Store* store,
                                                                   std::string cluster_id,
                                                                   base::Uuid chain,

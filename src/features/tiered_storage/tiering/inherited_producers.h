@@ -1,5 +1,6 @@
-// Cleans up the producer state that a log has taken from the store, before its replica leads: after
-// a restore, a fork, a lost disk, or a start on older disks. One loop.
+// Cleans up the producer state that a log has taken from the object store, before its replica
+// leads. That is needed after a restore, in a fork (a new topic made from another's records), after
+// the loss of a disk, and after a start on an older copy of the disks. One loop.
 #pragma once
 
 #include "rt/loop.h"
@@ -10,9 +11,11 @@ namespace moldau::tiering {
 struct Inheritance {
   // True if the log has no record beyond the manifest's end.
   bool all_in_store = false;
-  // True if the log was rebuilt from the store in this check before leading.
+  // True if the log was rebuilt from the store just now, in the check that precedes this
+  // leadership.
   bool just_begun = false;
-  // True if the controller took the replica for complete.
+  // True if the controller elected the replica cleanly, believing that it has all committed
+  // records.
   bool unnoticed = false;
 };
 

@@ -27,8 +27,8 @@ struct Border {
   logstate::ProducerState producers;
 };
 
-// Returns the end of the first segment that reaches `least`, or the manifest's end if that
-// segment's index is lost.
+// Returns an offset at or above `least` at which a local log can start: the end of the first
+// segment that reaches `least`, or the manifest's end if that segment's index is lost.
 [[nodiscard]] rt::Task<Result<Border>> border_from(const Archive* archive,
                                                    const tier::Manifest* manifest,
                                                    base::Offset least, logstate::ForkEpochs fork);
@@ -40,9 +40,9 @@ struct LocalTail {
 };
 
 // Returns the offsets that cannot be read in the segment or page at range.from, or the range itself
-// if it lies beyond the manifest's end. With `commits`, it changes the manifest so that readers
-// skip those offsets. Earlier losses have to be given up first. A rewritten segment keeps the
-// batches of `tail`.
+// if it lies beyond the manifest's end. If `commits` is set, it also accepts the loss: it changes
+// the manifest so that readers skip those offsets. Losses at lower offsets have to be accepted
+// first. A segment that is written again for this keeps the batches of `tail`.
 [[nodiscard]] rt::Task<Result<std::vector<storage::OffsetRange>>> give_up(
     const Archive* archive, storage::OffsetRange range, bool commits, LocalTail tail = {});
 

@@ -1,6 +1,6 @@
-// A cluster may run on an older copy of the disks of the cluster that wrote the store, its
-// original. Through this interface a partition asks about that original before it takes records
-// from the store. Any loop.
+// A cluster may have been started from an older copy of the disks of the cluster that wrote the
+// object store, which is called its original. Before a partition of such a cluster takes the newer
+// records from the store, it asks through this interface whether and how far it may. Any loop.
 #pragma once
 
 #include "base/ids.h"
@@ -16,7 +16,8 @@ class Original {
  public:
   struct Topic {
     base::TopicId id;
-    // The topic's settings in a manifest, which may be newer than those in a backup.
+    // The topic's settings as a manifest records them. They may be newer than those in the store's
+    // backup of the original's metadata.
     config::Values written_with;
   };
 
@@ -24,22 +25,23 @@ class Original {
   struct Resumption {
     base::TopicIdPartition id;
     tier::Manifest manifest;
-    // Below this offset, the log has the manifest's batches.
+    // Below this offset, the log and the manifest have the same batches.
     base::Offset from{0};
     bool in_transaction = false;
-    // True if the log's disk was rolled back, although the cluster's era lacks no step and so does
-    // not show it.
+    // True if the log's disk was rolled back to an earlier state, although the cluster's check for
+    // restored disks (docs/internals/eras.md) has not detected that.
     bool unnoticed = false;
   };
 
   virtual ~Original() = default;
 
-  // Fails while this cluster's older ACLs, users or settings would expose or delete the store's
-  // newer records.
+  // Fails while this cluster's ACLs, users or settings, which are older than the original's, would
+  // expose or delete the newer records in the store.
   virtual rt::Task<objects::Result<void>> check_rules(rt::Loop* loop, Topic topic) = 0;
   // Returns the offset up to which the log may take records from the store: as far as `moldau tier
-  // restore` would, and at least to log.from. If an `unnoticed` log shows that the cluster was
-  // rolled back, the call begins an era as a copy, and fails.
+  // restore` would, and at least to log.from. If an `unnoticed` log shows that the whole cluster
+  // was rolled back, the call fails, after recording in the metadata that this cluster runs on
+  // copied disks and so may only read the store (docs/internals/eras.md).
   virtual rt::Task<objects::Result<base::Offset>> end_for(rt::Loop* loop, Resumption log) = 0;
   // Returns whether this cluster's older settings may have deleted records from its disks that the
   // original has kept.

@@ -1,6 +1,6 @@
 // An orphan is an object in the store that no manifest names. Only committed batches are uploaded,
-// so an orphan may be the last copy of acknowledged records. These functions find that out by
-// comparing its batches. One loop.
+// so an orphan may be the last copy of acknowledged records. These functions find out whether it
+// is, by comparing its batches with those of the objects that a manifest names. One loop.
 #pragma once
 
 #include <optional>
@@ -24,7 +24,8 @@ struct Orphan {
   }
 };
 
-// Returns the ids of those keys that name batches (`.log`), each with its prefix in `home`.
+// Returns the object ids of those keys that name a segment's batches (`.log`). Each id has its
+// key's prefix in ObjectId::home.
 [[nodiscard]] std::vector<tier::ObjectId> segments_among(const std::vector<std::string>& keys);
 
 // Downloads and parses an orphan. If the object is gone, the result has no batches.
@@ -32,7 +33,8 @@ struct Orphan {
 
 // Returns the first offset from `from` on at which the orphan has a batch that cannot be read from
 // the manifest's objects, or nullopt. Batches that compaction has removed from those objects do not
-// count. Below `cleaned_upto`, the caller knows compaction to be the cause.
+// count. By `cleaned_upto` the caller says that batches missing below it were removed by
+// compaction.
 [[nodiscard]] rt::Task<Result<std::optional<base::Offset>>> first_lacking(
     const Archive* archive, const tier::Manifest* manifest, const Orphan* orphan, base::Offset from,
     base::Offset cleaned_upto = base::Offset(0));

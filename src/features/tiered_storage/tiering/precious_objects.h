@@ -7,9 +7,9 @@
 
 namespace moldau::tiering {
 
-// Fails if a partition without a manifest has an object that starts at or above `from`. A leader
-// commits a manifest before its first upload, so the manifest is then lost, and the objects are not
-// leftovers of failed uploads.
+// For a partition without a manifest: fails if it has an object that starts at or above `from`. A
+// leader commits a manifest before its first upload, so such an object means that the manifest is
+// lost, and not that an upload has failed.
 [[nodiscard]] rt::Task<Result<void>> check_has_no_objects(objects::Store* store, std::string prefix,
                                                           base::Offset from, objects::Limit limit);
 
@@ -18,7 +18,7 @@ namespace moldau::tiering {
 // Returns whether the log is compacted and entirely on the local disk, so that its objects in the
 // store serve only as a backup.
 [[nodiscard]] bool is_backup(const storage::Log& log);
-// Returns whether is_backup() holds and the log has lost records that its backup may have.
+// Returns whether is_backup() holds and the log has lost records that the store may still have.
 [[nodiscard]] bool is_worse_than_backup(const storage::Log& log, const tier::Manifest& stored);
 // Downloads and verifies the segments that begin below `upto`. The error kAbsent or kRefused means
 // that one is missing or damaged.

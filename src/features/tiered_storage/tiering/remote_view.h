@@ -59,7 +59,8 @@ class RemoteView final : public storage::RemotePart,
   template <class T>
   rt::Task<storage::Result<T>> complete(std::function<Step<T>()> attempt, base::Duration timeout);
   [[nodiscard]] std::unexpected<storage::Error> failed(std::string why);
-  // Returns an error, and remembers it as one where the store has responded but lacks the data.
+  // Returns `why` as an error, and remembers that this error means missing data: the store has
+  // responded, but lacks what the read needs.
   [[nodiscard]] std::unexpected<std::string> lacking(std::string why);
   [[nodiscard]] std::unexpected<storage::Error> failed_fetch(base::Offset from, std::string why);
 
@@ -98,7 +99,8 @@ class RemoteView final : public storage::RemotePart,
   std::string last_error_;
   base::Instant last_error_at_;
   std::string last_lack_;
-  // By fetch offset: since when the store has lacked the records there.
+  // For each fetch offset whose records the store lacks, the time of the first fetch that failed
+  // there.
   std::map<base::Offset, base::Instant> lacked_since_;
   rt::Signal changed_;
 };

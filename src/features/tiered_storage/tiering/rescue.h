@@ -1,7 +1,7 @@
 // Saves records that a manifest is about to drop, since they may be the only copy of acknowledged
-// ones. They become a topic of their own in the cluster's rescue folder, CLUSTER-ID.rescued. No
-// broker deletes that folder, and a restore treats it like another cluster. Runs on the loop of the
-// Tier.
+// ones. They become a topic of their own in the object store's folder CLUSTER-ID.rescued, the
+// rescue folder. No broker deletes that folder, and a restore treats it like the folder of another
+// cluster. Runs on the loop of the Tier.
 #pragma once
 
 #include <string>

@@ -16,21 +16,22 @@ struct Copies {
   const tier::Manifest* manifest = nullptr;
 };
 
-// Returns whether the last record below `upto` that both sides have differs. Batches from before a
-// fork count as equal. A missing or damaged object has no record to compare.
+// Returns whether the last record below `upto` that both the log and the store have differs between
+// them. In a fork, the batches that came from its source topic count as equal. A missing or damaged
+// object has no record to compare.
 [[nodiscard]] rt::Task<Result<bool>> differs_below(Copies copies, base::Offset upto);
-// Returns `upto` if the two sides agree below it. Otherwise it returns the end of the last record
-// that both have and that is equal.
+// Returns `upto` if the log and the store agree below it. Otherwise it returns the end of the last
+// record that both have and that is equal.
 [[nodiscard]] rt::Task<Result<base::Offset>> same_upto(Copies copies, base::Offset upto);
-// Works like same_upto(), for a log that is to replace the store's records. If the cluster was
-// rolled back (`gone_back`), stored records after the last equal one also count as diverged where
-// the log's compaction may hide a difference.
+// Works like same_upto(), for a log that is to replace the store's records. It is stricter if the
+// cluster was rolled back (`gone_back`): if the log is compacted beyond the last equal record, then
+// compaction may have hidden a difference, so the stored records after that one count as diverged.
 [[nodiscard]] rt::Task<Result<base::Offset>> replaceable_upto(Copies copies, base::Offset upto,
                                                               bool gone_back);
 
-// Returns whether compaction may have reached beyond the offset. A log that a release before 0.9.0
-// started from the store does not know how far compaction got before that, so the result then
-// depends on whether the manifest's topic was compacted at all.
+// Returns whether the log may have been compacted beyond the offset. If a release before 0.9.0
+// rebuilt the log from the store, the log does not know how far compaction had got until then. The
+// result then depends on whether the manifest's topic was compacted at all.
 [[nodiscard]] bool may_be_compacted_beyond(const storage::Log& log, const tier::Manifest& stored,
                                            base::Offset offset);
 

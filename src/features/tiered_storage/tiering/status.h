@@ -16,14 +16,15 @@ struct Status {
   base::Offset log_start{0};
   base::Offset local_start{0};
   base::Offset copied_upto{-1};
-  // The last stable offset. No record from here on is uploaded yet.
+  // The last stable offset. Records at or above it are not uploaded yet.
   base::Offset stable_end{0};
   base::Offset high_watermark{0};
   std::uint64_t stored_bytes = 0;
   std::uint64_t stored_segments = 0;
   // An estimate of the bytes still to upload, accurate to one local segment.
   std::uint64_t uncopied_bytes = 0;
-  // At most this long ago, the store had all records below the last stable offset.
+  // How far the uploads lag: at most this long ago, the store last had all records below the last
+  // stable offset.
   base::Duration uncopied_for{0};
   // The topic's remote.log.copy.disable.
   bool copying_disabled = false;

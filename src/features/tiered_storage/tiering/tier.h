@@ -39,11 +39,13 @@ struct Counters {
   std::uint64_t deleted_objects = 0;
   // The number of failed copy cycles, by the kind of error.
   std::map<objects::Error::Kind, std::uint64_t> failures;
-  // On loop 0 only: when this broker last found the metadata backup complete and current.
+  // When this broker last found the store's backup of the cluster metadata complete and current.
+  // Set on loop 0 only.
   base::Timestamp backed_up{0};
 };
 
-// A write may begin only within this time after a read of the owner record has shown that no other
+// How long a check of the store's ownership is valid. A write may begin only within this time after
+// a read of the owner record (the object that names the store's owner) has shown that no other
 // cluster has taken the store over.
 inline constexpr base::Duration kEraLease = std::chrono::seconds(2);
 
@@ -51,8 +53,8 @@ inline constexpr const char* kHeldStore =
     "this cluster has started at another address, path or disk, and may be a copy, so it deletes "
     "no record in the store. If it is or replaces the original, run `moldau tier sync --take-over`";
 
-// This text is appended to the error of a full store. An object is deleted only after a manifest
-// commit has made it garbage.
+// This text is appended to the error of a full store. Deleting records frees no space then, because
+// an object is deleted only after a new manifest has been written that lists it as garbage.
 inline constexpr const char* kFullStore =
     "; retention and trims cannot make room while the store takes no manifest, so raise its quota";
 
@@ -62,13 +64,14 @@ struct StoreOwnership {
   std::optional<config::Era> era;
   // A clause that says why this broker may not change the store. Empty if it may.
   std::string barred;
-  // True if the store's owner record could not be read.
+  // True if the owner record, the object that names the store's owner, could not be read.
   bool is_unread = false;
-  // True if the store is ahead of the metadata, and the cluster has not begun its era as a copy
-  // yet.
+  // True if the store's owner record is newer than this broker's metadata, which suggests copied or
+  // restored disks, and the cluster has not yet recorded in its metadata that it runs on such
+  // disks.
   bool is_parting = false;
-  // True while this broker waits for a sign of a running owner, after a change of its disk, path or
-  // address, or after an unclean stop.
+  // True while this broker waits to see whether a running cluster owns the store. It does so after
+  // a change of its disk, path or address, and after an unclean stop.
   bool is_waiting = false;
   // True if the store belongs to another cluster.
   bool is_copy = false;
@@ -127,8 +130,8 @@ class Tier {
   // Returns true if, since its start, the broker has learned from the store whether its disks were
   // rolled back.
   [[nodiscard]] bool has_compared() const { return has_compared_; }
-  // Returns the source of facts about the cluster that wrote the store. Null where nothing reads
-  // backups.
+  // Returns the Original, which answers questions about the cluster from whose disks this one may
+  // have been copied. It is null unless the code for metadata backups has called set_original().
   [[nodiscard]] Original* original() const { return original_; }
   void set_original(Original* original) { original_ = original; }
 

@@ -42,14 +42,15 @@ struct Facts {
   bool sole = false;
   // True if this replica is the first in the partition's assignment.
   bool first = false;
-  // True if no other replica can have the records that this one has lost.
+  // True if this replica has lost records, and no other replica can have them.
   bool last_hope = false;
   // True if this follower has reached the leader's high watermark.
   bool caught_up = false;
-  // True if every node can read a manifest that holds indexes inline.
+  // True if every node can read a manifest in which segment indexes are embedded.
   bool inlines_indexes = false;
   base::LeaderEpoch epoch{-1};
-  // The first leader epoch of the cluster's present era (docs/internals/eras.md).
+  // The leader epoch that all partitions got when the cluster last found its disks to be copied or
+  // restored, or took over the store. It is 0 if that never happened (docs/internals/eras.md).
   base::LeaderEpoch era_epoch{0};
   std::shared_ptr<const config::TopicConfig> config;
   base::TopicName topic;
@@ -63,7 +64,8 @@ struct Facts {
 // anyway if the store does not respond soon, and with kMust it waits.
 enum class Look : std::uint8_t { kNone, kTry, kMust };
 struct Election {
-  // True for the first leader of a partition that is neither forked nor restored.
+  // True for the partition's first leader, unless the topic began with existing records, as a fork
+  // of another topic or a restored topic does.
   bool first = false;
   // True if the replica may lack committed records.
   bool unclean = false;
@@ -81,14 +83,16 @@ class TieredLog {
   [[nodiscard]] Status status() const;
   // Requests an early upload of all records below the present last stable offset.
   void copy_now();
-  // Returns the offset below which the store has this log's history. A cluster on copied disks
-  // needs it, because its leaders claim no manifest.
+  // Returns the offset below which the store and this log have the same records. A cluster that was
+  // started from copied disks needs this call, because its leaders only read the store, and never
+  // commit a manifest that agrees with their log.
   [[nodiscard]] rt::Task<Result<base::Offset>> shared_end();
   // Schedules a repair, which runs within a minute or at copy_now(). It checks the objects of the
   // range, and uploads again what the store has lost and this replica has.
   void schedule_repair(storage::OffsetRange range);
 
-  // --- For the owner. The log must outlive the tasks, which end soon after interrupt() or close().
+  // --- For the object that owns this TieredLog. The log must outlive the tasks of these calls,
+  // which end soon after interrupt() or close().
   enum class Outcome : std::uint8_t { kDone, kMore, kFailed };
   [[nodiscard]] rt::Task<Outcome> visit(Facts facts);
   void interrupt();
@@ -105,8 +109,8 @@ class TieredLog {
   // store's end. The log must take no appends meanwhile. Returns false if the replica may not lead
   // yet.
   [[nodiscard]] rt::Task<bool> catch_up(Facts facts, Look look);
-  // Returns the offset, leader epochs and producer state with which an empty follower can start, at
-  // or above the leader's local log start offset.
+  // Reads from the store what an empty follower needs to start its log: an offset at or above the
+  // leader's local log start offset, and the leader epochs and producer state at that offset.
   [[nodiscard]] rt::Task<Result<storage::Seed>> seed_from(base::Offset leader_local_start,
                                                           base::LeaderEpoch epoch);
   // Truncates the manifest to `end`, before a leader truncates committed records. If `end` is below
@@ -126,7 +130,7 @@ class TieredLog {
     bool overtaken = false;
     // True if the partition's settings have changed during this call's upload.
     bool reconfigured = false;
-    // The offset ranges that this call checks and repairs, as start and end.
+    // The offset ranges whose objects this call checks and repairs. It maps each start to its end.
     std::map<base::Offset, base::Offset> suspects;
     std::optional<base::Offset> copies_again_from;
 
@@ -145,13 +149,14 @@ class TieredLog {
     // True if the manifest has to be loaded again.
     bool stale = true;
     bool outdated = false;
-    // True once a loaded manifest was not that of a later leader.
+    // True once this leader has loaded a manifest that no later leader had written.
     bool accepted = false;
     base::Instant reload_at;
     std::optional<objects::Version> version;
     // True once this leader has committed the manifest, which then agrees with its log.
     bool claimed = false;
-    // True if `claimed` is, or if the log is not loaded and ends where the manifest does.
+    // True if the manifest is known to agree with the log: `claimed` is set, or the log is not
+    // loaded into memory and ends where the manifest does.
     bool confirmed = false;
     bool copying_disabled = false;
     std::int64_t lag_allowed_ms = 0;
@@ -160,11 +165,12 @@ class TieredLog {
     base::Instant last_sweep_at;
     // Once the log start passes this offset, an orphan in `spared` may be deleted.
     std::optional<base::Offset> sweep_above;
-    // By nonce, the last offsets of the orphans that are kept because they may be the last copy of
-    // records.
+    // The orphans (objects that no manifest names) that are kept because they may be the last copy
+    // of records. It maps the nonce in an orphan's id to its last offset.
     std::map<std::uint64_t, base::Offset> spared;
     base::Instant rewrite_at;
-    // When to commit next, because the stored manifest lists garbage that is already deleted.
+    // When to commit the manifest again, because the stored one still lists garbage objects that
+    // have been deleted since.
     base::Instant commit_at = base::kNever;
     std::int64_t switches = 0;
     bool winds_down = false;
@@ -231,8 +237,9 @@ class TieredLog {
   // tiered_log_begin.cc
   rt::Task<Done> compare_and_begin(Visit* visit, Look* look);
   rt::Task<Done> complete_backup(Visit* visit, Stored* stored);
-  // Continues the log from the store. Returns false if the log stays as it is, because the cut in
-  // the original cluster's backup allows it no further records.
+  // Continues the log with the newer records in the store. Returns false if the log stays as it is,
+  // because Original::end_for() allows it no further records: it may go only as far as a restore
+  // from the original cluster's backup would.
   rt::Task<Result<bool>> go_on(Visit* visit, const tier::Manifest* stored, bool acknowledged);
   rt::Task<Done> begin_from(Visit* visit, tier::Manifest stored, base::Offset end);
   rt::Task<Done> keep_what_is_lost(Visit* visit, tier::Manifest stored);
@@ -250,7 +257,7 @@ class TieredLog {
   std::shared_ptr<RemoteView> view_;
   std::shared_ptr<rt::StopSource> stop_;
   bool closed_ = false;
-  // True if, since its start, this replica has led or has caught up with a leader.
+  // True if this replica has led, or has caught up with a leader, since it started.
   bool trusted_ = false;
   base::Offset opened_end_;
   // The epoch and offset at which this replica began to lead without a comparison with the store.
@@ -263,12 +270,12 @@ class TieredLog {
   std::uint64_t past_changes_;
   base::Offset wanted_{0};
   Visit* copying_ = nullptr;
-  // The offset ranges that wait for a repair, as start and end.
+  // The offset ranges whose objects wait for a repair. It maps each start to its end.
   std::map<base::Offset, base::Offset> suspects_;
   base::Instant mend_at_;
   // True while a caller of copy_now() waits for the repair of `suspects_`.
   bool awaits_mending_ = false;
-  // The end of the first manifest that was found to be less compacted than the log.
+  // The end offset of the first manifest that was found to be less compacted than the log.
   std::optional<base::Offset> uncleaned_end_;
   // These two are cached for a log that is not loaded: a high watermark with its last stable
   // offset, and the size that was left to upload.

@@ -40,13 +40,15 @@ struct Node {
   Share total{};
   int incoming = 0;
   int incoming_tiered = 0;
-  // `room` is the free bytes up to the disk limit, and `spare` those up to the margin below it. The
-  // broker picks the directory of a new replica, so each counts against its fullest disk. A
-  // departing replica frees no space until it has left.
+  // `room` is the bytes that the broker can take before a disk reaches Settings::disk_percent, and
+  // `spare` the bytes before it comes within kDiskMarginPercent of that. The broker picks the
+  // directory of a new replica, so both are computed for its fullest disk. A departing replica
+  // frees no space until it has left.
   std::int64_t room = std::numeric_limits<std::int64_t>::max() / 2;
   std::int64_t spare = room;
   std::int64_t leaving_bytes = 0;
-  // The bytes by which each disk exceeds the limit once the departing replicas have left.
+  // For each disk, the bytes by which it exceeds Settings::disk_percent once the departing replicas
+  // have left.
   std::vector<std::int64_t> excess{};
 };
 
@@ -55,9 +57,11 @@ struct Part;
 struct TopicDraft {
   const TopicRules* rules = nullptr;
   bool by_region = false;
-  // The partitions that may be moved to even out counts, smallest first.
+  // The partitions that may be moved to even out the brokers' numbers of replicas and leaders,
+  // smallest first.
   std::vector<Part*> parts{};
-  // The topic's counts per broker, sorted. Only brokers that have held a replica are listed.
+  // How many of the topic's replicas and leaders each broker has, sorted by broker. Only brokers
+  // that have held a replica are listed.
   std::vector<Share> shares{};
   // Each broker's rank in moldau.leader.racks, indexed by Seat; empty without that setting.
   std::vector<std::size_t> ranks{};
@@ -106,14 +110,16 @@ class Draft {
   // Counts the brokers of `seats`, other than `leaving`, that share a region or a rack with `seat`.
   // A broker without a rack gets 1 for each if the topic needs several racks or regions, else 0.
   [[nodiscard]] Crowd crowd(const Part& part, const Seats& seats, Seat seat, Seat leaving) const;
-  // Returns how many more racks and regions the brokers `seats` would need for a commit.
+  // Returns how many racks and regions the brokers `seats` are short of the topic's
+  // moldau.min.insync.racks and moldau.min.insync.regions, added together.
   [[nodiscard]] int shortfall(const Part& part, const Seats& seats) const;
 
   // Each of these three changes a partition's replica list as one step of the plan.
   void assign(Part& part, Seats next, Reason reason);
   void replace(Part& part, Seat from, Seat to, Reason reason);
   void sort_by_rank(Part& part);
-  // Sets a callback for every step, with which the exhaustive search test checks them.
+  // Sets a callback that is called for every step of the plan. The exhaustive search test uses it
+  // to check each step.
   void watch(std::function<void(const Part&, Reason)> watcher) { watcher_ = std::move(watcher); }
 
   [[nodiscard]] int reorders() const { return reorders_; }

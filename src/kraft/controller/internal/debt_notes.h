@@ -1,6 +1,6 @@
-// Records deletions that the object store or an offline broker has yet to carry out (see
-// metadata/deletion_debts.h). The notes are added to the very records that delete a topic or turn
-// its tiered storage off.
+// Records in the metadata the deletions that the object store or an offline broker has yet to carry
+// out (see metadata/deletion_debts.h). These "debt notes" are ConfigRecords. They are appended to
+// the same list of records that deletes a topic or turns its tiered storage off.
 #pragma once
 
 #include <vector>

@@ -27,12 +27,14 @@ namespace moldau::controller {
 void skip_leader_epochs(const View& view, base::BrokerId broker,
                         std::vector<metadata::Record>& records);
 // Records that the cluster may run on copied disks (metadata::kOpenDoubt) if a broker registers
-// with other addresses, and the cluster may have an object store but has no era yet. Disks of
-// release 0.7.0 show no other sign of having moved. Call it before the registration is replaced.
+// with other addresses than before. It does so only if the cluster may have an object store and has
+// no era yet, because on disks that release 0.7.0 wrote, new addresses are the only sign of a move.
+// Call it before the broker's registration is replaced.
 void doubt_new_addresses(const View& view, const wire::RegisterBrokerRecord& next,
                          std::vector<metadata::Record>& records);
-// Adapts the stored era when moldau.version changes to `level`. Below kTiersLevel the era is
-// deleted. A downgrade to kTiersLevel fails while the cluster may run on copied disks.
+// Adapts the stored era (config::Era, by which copied disks are recognized) when moldau.version
+// changes to `level`. Below kTiersLevel the era is deleted. A downgrade to kTiersLevel fails while
+// the cluster may run on copied disks.
 [[nodiscard]] ApiError fit_era_to_level(const View& view, std::int16_t level,
                                         std::vector<metadata::Record>& records);
 

@@ -26,9 +26,10 @@ namespace moldau::controller {
                                        const config::Values& settings,
                                        const std::vector<Assignment>& assignments, bool placed);
 
-// Stores the highest possible minimum in a new topic's `settings` if its replication factor or its
-// allowed regions (moldau.residency) cannot meet the cluster's default. A lack of brokers lowers
-// nothing, because it may be temporary.
+// If a new topic cannot meet the cluster's default minimum of racks or regions, because of its
+// replication factor or its allowed regions (moldau.residency), this stores the highest minimum
+// that it can meet in its `settings`. A lack of brokers lowers nothing, because it may be
+// temporary.
 void cap_inherited_minimum(const View& view, std::size_t replicas, config::Values& settings);
 
 // Checks the rack and region minimums in `records`, which change the settings of one resource.

@@ -13,7 +13,9 @@ using metadata::TopicProposal;
   return context.by_link ? TopicProposal::Author::kLink : TopicProposal::Author::kClient;
 }
 
-// Runs the features' rules, and then the controller's. The caller has validated the values.
+// Checks a new or changed topic against the rules that features have added (the controller's
+// setting `topic_rules`), and then against the controller's own. Returns the first error. The
+// caller has already validated the values of the topic's settings.
 [[nodiscard]] ApiError check_topic_rules(const View& view, const TopicProposal& change);
 
 }  // namespace moldau::controller

@@ -19,15 +19,17 @@ class FileTimes {
   explicit FileTimes(rt::Loop& loop) : loop_(&loop) {}
 
   [[nodiscard]] rt::Task<> load(std::string directory);
-  // Checks the clock, and stores any change in moldau.clock-doubted. Calls must not overlap.
+  // Checks whether the cluster confirms this machine's clock, and updates the file
+  // moldau.clock-doubted, which says until when the clock may have been behind. Calls must not
+  // overlap.
   [[nodiscard]] rt::Task<> update();
   [[nodiscard]] rt::Task<> watch(rt::StopToken token);
 
   // Returns the latest time at which a file with the modification time `modified` may have been
   // written. Any loop.
   [[nodiscard]] base::Timestamp corrected(base::Timestamp modified, base::Timestamp now) const;
-  // Returns false while the clock is not confirmed, so that corrected() may later return an earlier
-  // time. Any loop.
+  // Returns whether the cluster confirms this machine's clock. Until it does, the results of
+  // corrected() are provisional, and a later call may return an earlier time. Any loop.
   [[nodiscard]] bool is_settled() const { return lowest_ms_ == kTrusted; }
 
  private:

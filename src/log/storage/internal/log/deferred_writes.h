@@ -1,12 +1,13 @@
-// With moldau.log.defer, a commit round that goes through the journal does not write to segments.
-// Its batches are durable in the journal, and stay in the tail cache until one write takes many of
-// them to their segment (docs/internals/decisions/0038-deferred-writes.md). DeferredWrites decides
-// when that happens, for the logs of one committer: when a log has enough deferred bytes, when the
-// memory for them is short, or after deferred_time.
+// With moldau.log.defer, a group commit ("round") that goes through the journal does not write to
+// segments. Its batches are durable in the journal, and stay in the tail cache (the newest batches,
+// in memory) until one write takes many of them to their segment
+// (docs/internals/decisions/0038-deferred-writes.md). DeferredWrites decides when that happens, for
+// the logs that are committed together: when a log has enough deferred bytes, when the memory for
+// them is short, or after deferred_time.
 //
-// A log defers only batches that fit into blocks which its segment has already (space_ahead.h), so
-// that neither this write nor a replay after a kill needs disk space for acknowledged records. One
-// loop.
+// A log defers only batches that fit into disk blocks which its segment has already
+// (space_ahead.h), so that neither the later write nor a replay of the journal after a kill needs
+// disk space for acknowledged records. One loop.
 #pragma once
 
 #include <cstddef>
@@ -23,8 +24,8 @@ namespace moldau::storage::internal {
 // Writes the log's deferred batches, so that its files have all that was durable at the call. Other
 // comments call this the barrier. Whoever syncs, scans, copies or shortens a segment that may still
 // grow calls it first. A fetch need not, because it finds deferred batches in the tail cache. After
-// an error the batches stay there, and in the journal. The call works with the log's gate entered
-// or closed, and on a log that has failed.
+// an error the batches stay in the tail cache and in the journal. The caller may hold the log's
+// Gate (gate.h) shared or exclusively, and the log may have failed.
 [[nodiscard]] rt::Task<Result<void>> write_deferred(LogState* log);
 
 class DeferredWrites {
@@ -33,15 +34,17 @@ class DeferredWrites {
 
   // Reports whether all of the log's unwritten batches may be deferred.
   [[nodiscard]] bool accepts(const LogState& log) const;
-  // Defers the log's next batches, which the journal has, below number `end_number` in the tail
-  // cache.
+  // Defers the write of the log's next batches, which are already in the journal. `end_number` is
+  // the number that follows the last of them in the tail cache, which numbers a log's batches.
   void add(LogState& log, std::uint64_t end_number);
-  // Records that the segment has the log's batches below number `end_number` in the tail cache.
+  // Takes batches off the log's deferred ones once they have been written to their segment: those
+  // whose number in the tail cache is below `end_number`.
   void remove(LogState& log, std::uint64_t end_number);
   // Drops the log's deferred batches without a write, before the log is destroyed.
   void forget(LogState& log);
 
-  // Begins writes if memory is short, or if nothing may be deferred any more.
+  // Begins to write deferred batches to their segments if the memory for them is short, or if
+  // nothing may be deferred any more.
   void relieve();
   // Reports whether the memory for deferred batches is full, so that the next commit round should
   // wait for room().

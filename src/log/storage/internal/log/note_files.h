@@ -24,10 +24,11 @@ struct LogState;
 enum class NoteKind : std::uint8_t {
   // N.lost: from offset N on, this replica lacks records that others may have (log_loss.h).
   kLost,
-  // N.wanted: the segment with offset N has placeholders, and other replicas are still to be asked
-  // for their records (log_holes.h).
+  // N.wanted: the segment with offset N has placeholder batches in place of damaged records, and
+  // other replicas are still to be asked for those records (log_holes.h).
   kWanted,
-  // N.gone: offset N lies in a hole whose records no replica has (log_holes.h).
+  // N.gone: offset N lies in a range of records that were lost to damage, and that no replica has
+  // (log_holes.h).
   kGone,
   // N.E.unshared: no other replica has seen the record at offset N in leader epoch E, nor any later
   // record (unshared_note.h).
@@ -35,8 +36,8 @@ enum class NoteKind : std::uint8_t {
   // N.generation: the log's files are of generation N. Files of the same partition with a lower
   // generation, or with none, were left in a directory that failed while the log was moved away.
   kGeneration,
-  // N.compacting: records below offset N may have made compaction remove older ones
-  // (compaction_note.h).
+  // N.compacting: compaction may have reached offset N, so records below it may have replaced older
+  // ones with the same key (compaction_note.h).
   kCompacting,
   // N.purged: compaction has purged no tombstone or transaction marker at or above offset N
   // (purge_mark.h).
@@ -63,8 +64,8 @@ class NoteFiles {
   [[nodiscard]] static std::string name_of(const Note& note);
   // Returns nothing if the file name is not that of a note.
   [[nodiscard]] static std::optional<Note> parse(std::string_view name);
-  // Reports whether a move to another data directory copies the file as it is, judging by the
-  // suffix alone. A move writes the kPurged note itself, and leaves kUnshared notes behind.
+  // Reports whether a move of the log to another data directory copies this file as it is, judging
+  // by the suffix alone. A move writes the kPurged note itself, and leaves kUnshared notes behind.
   [[nodiscard]] static bool is_copied_by_move(std::string_view name);
 
   [[nodiscard]] std::string path_of(const Note& note) const;

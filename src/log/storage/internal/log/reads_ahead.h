@@ -38,7 +38,7 @@ class ReadsAhead {
   ReadsAhead(StoreState& store, rt::Loop& loop)
       : store_(&store), turns_(loop, kRunningMax), arrived_(loop) {}
 
-  // Begins a read, unless the next batch has been read already or
+  // Begins to read ahead at `next`, unless the batch there has been read already or
   // LogStoreOptions::read_ahead_bytes_max leaves no room.
   void expect(Segment& segment, const Next& next);
   // Returns the bytes that were read ahead from `position` on, once they have arrived. The result
@@ -53,8 +53,8 @@ class ReadsAhead {
     bool under_way = false;  // a task is reading the piece, or is queued to
     bool begun = false;
     base::SharedBytes bytes;
-    // The largest fetch size seen, because a fetch offers its last partition only the bytes that
-    // are left.
+    // The largest fetch size seen for this segment. The latest one may be too small, because a
+    // fetch offers its last partition only the bytes that the other partitions have left.
     std::size_t fetch_bytes = 0;
     base::Instant used_at;
 
@@ -69,7 +69,8 @@ class ReadsAhead {
   rt::Task<> expire();
 
   StoreState* store_;
-  // By Segment::checked_as. A piece is not erased while it is under_way.
+  // The bytes read ahead for each segment, keyed by the segment's number Segment::checked_as. A
+  // piece is not erased while it is under_way.
   std::map<std::uint64_t, Piece> pieces_;
   std::size_t bytes_ = 0;
   bool expiring_ = false;

@@ -10,10 +10,11 @@
 
 namespace moldau::storage::internal {
 
-// Records a note that was found while the log is being loaded.
+// Records in `log` an N.E.unshared file that was found while the log is being loaded.
 void take_unshared_note(LogState& log, const Note& found);
-// These create the note for LogState::unshared, and remove all such notes. The change is durable
-// when they return. The caller must keep the log from moving to another directory.
+// save_unshared_note() creates the N.E.unshared file for LogState::unshared, and
+// remove_unshared_notes() removes all such files. The change is durable when they return. The
+// caller must keep the log from moving to another directory.
 [[nodiscard]] rt::Task<Result<void>> save_unshared_note(LogState* log);
 [[nodiscard]] rt::Task<Result<void>> remove_unshared_notes(LogState* log);
 

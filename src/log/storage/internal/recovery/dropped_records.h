@@ -15,8 +15,8 @@
 
 namespace moldau::storage::internal {
 
-// The records that a truncation removes: those of the segment `cut` from `position` on, where the
-// offset is `from`, and all later segments.
+// The records that a truncation removes: those of the segment `cut` from the byte `position` on,
+// and all later segments. `from` is the offset at that position.
 struct DroppedTail {
   SegmentRef cut;  // null if all segments are removed
   std::uint64_t position = 0;
@@ -24,7 +24,8 @@ struct DroppedTail {
 };
 
 // Saves the records of `tail`, durably. After an error, such as a full disk, the log must not be
-// truncated. The caller has stopped the appends, and has not entered the log's gate.
+// truncated. The caller has stopped the appends, and has not entered the log's Gate (the lock on
+// its files; gate.h).
 [[nodiscard]] rt::Task<Result<void>> keep_dropped(LogState* log, DroppedTail tail, Keep keep);
 
 // The records that a deletion at the log's start removes: the segments before `cut`, and `cut`
@@ -36,7 +37,7 @@ struct DroppedHead {
 };
 
 // Saves the records of `head`, durably. Unlike with keep_dropped(), the caller has entered the
-// log's gate, and appends may continue.
+// log's Gate (gate.h), and appends may continue.
 [[nodiscard]] rt::Task<Result<void>> keep_head(LogState* log, DroppedHead head);
 
 }  // namespace moldau::storage::internal

@@ -20,16 +20,18 @@
 
 namespace moldau::storage::internal {
 
-// Scans the segments that the .lost and .wanted files name. If this or fill_holes() fails with
-// kCorruptMessage, it may succeed after the damage is taken out (log_mending.h).
+// Returns the log's holes, by scanning the segments that the .lost and .wanted files name. If this
+// or fill_holes() fails with kCorruptMessage, it may succeed after the damaged bytes have been
+// taken out of the segment (log_mending.h).
 [[nodiscard]] rt::Task<Result<Holes>> find_holes(LogState* log);
 // Replaces placeholders by the batches of `patches`, which must ascend and lie in one segment.
 [[nodiscard]] rt::Task<Result<void>> fill_holes(LogState* log, const std::vector<Patch>* patches,
                                                 base::Offset compacted_upto);
 
-// Adds a .wanted note in memory only.
+// Records that other replicas are to be asked for the lost records of the segment at `offset`. It
+// changes only memory; save_wanted() creates the .wanted file.
 void note_wanted_later(LogState& log, base::Offset offset);
-// Creates the .wanted files for the notes that only memory has, durably.
+// Creates the .wanted files that note_wanted_later() has recorded only in memory, durably.
 [[nodiscard]] rt::Task<Result<void>> save_wanted(LogState* log);
 [[nodiscard]] rt::Task<Result<void>> forget_wanted(LogState* log, std::vector<base::Offset> notes);
 
