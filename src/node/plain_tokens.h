@@ -13,8 +13,10 @@
 
 namespace moldau::broker {
 
-// These tasks bind and revoke the tokens of this node's users, and of the users that an edge has
-// listed in `told`. Both run until `stop` is stopped. follow_node_tokens() needs loop 0.
+// follow_node_tokens() binds and revokes the tokens of this node's PLAIN users, and must run on
+// loop 0. follow_edge_tokens() does the same for the users of the edge that has logged in as
+// `principal`; `told` is that edge's list of users, as edge_users_bytes() encodes it. Both run
+// until `stop` is stopped.
 rt::Task<> follow_node_tokens(ApiContext* shard, rt::StopToken stop);
 rt::Task<> follow_edge_tokens(ApiContext* shard, std::string principal, base::SharedBytes told,
                               rt::StopToken stop);

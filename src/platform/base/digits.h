@@ -34,7 +34,7 @@ struct Digits {
   [[nodiscard]] std::int64_t count() const { return std::ssize(high) + std::ssize(low); }
   [[nodiscard]] bool is_whole() const { return count() <= magnitude; }
   [[nodiscard]] bool fits_double() const;
-  // Whether its fraction is a half or more.
+  // Whether the number's fraction is a half or more, so that it rounds away from zero.
   [[nodiscard]] bool rounds_away() const;
   // Returns the integer part, or nullopt if it does not fit 64 bits.
   [[nodiscard]] std::optional<std::int64_t> truncated() const;

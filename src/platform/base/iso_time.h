@@ -17,7 +17,7 @@ struct IsoTime {
     kNoZone = 1U << 3,
     kRelaxed = 1U << 4,    // a space for the T, and +0100
     kLoose = 1U << 5,      // a decimal comma, a space before the zone, +01 and UTC
-    kBarePoint = 1U << 6,  // with no digit behind it
+    kBarePoint = 1U << 6,  // a decimal point with no digit behind it
     kZoneName = 1U << 7,   // Java's +01:00[Europe/Prague]
   };
 

@@ -7,7 +7,8 @@
 
 namespace moldau::base {
 
-// An empty array or object counts twice.
+// Returns the number of values in `text`, including nested ones. An empty array or object counts
+// twice.
 [[nodiscard]] constexpr std::size_t count_json_values(std::string_view text) {
   std::size_t count = 1;
   bool in_string = false;

@@ -13,8 +13,9 @@ namespace moldau::base {
 
 struct LimitUse {
   std::string_view name;  // a string literal: the setting of the limit, if there is one
-  std::size_t used = 0;   // not counting what would be evicted for a new client
-  std::size_t max = 0;    // the level of `used` at which a client is first refused
+  // The current usage, not counting what would be evicted to make room for a new client.
+  std::size_t used = 0;
+  std::size_t max = 0;  // the level of `used` at which a client is first refused
   std::uint64_t refusals = 0;
   Instant last_refusal{};  // valid only if `refusals` is not 0
 };

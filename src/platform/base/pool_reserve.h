@@ -35,13 +35,14 @@ class PoolReserve {
   [[nodiscard]] bool try_take(PoolOwner owner, std::size_t amount, std::atomic<std::size_t>& used,
                               std::size_t max);
 
-  // room() and took() replace try_take() for a caller that learns the amount only afterwards. What
-  // an owner takes beyond its room this way does not lessen the room of others, so the pool may
-  // then exceed its limit by the reserve.
+  // room() returns how much `owner` may still take, and took() records what it has taken. They
+  // replace try_take() for a caller that learns the amount only afterwards. If an owner takes more
+  // than room() allowed, the excess does not lessen what others may take, so the pool may then
+  // exceed its limit by the size of the reserve.
   [[nodiscard]] std::size_t room(PoolOwner owner, PoolLevel level);
   void took(PoolOwner owner, std::size_t amount, PoolLevel before);
-  // Credits an amount to its owner. Call it before the pool's usage falls, wherever the owner is
-  // known. Otherwise the reserve has to guess whose amount was returned.
+  // Records that `owner` has returned `amount` to the pool. Call it before the pool's usage falls,
+  // wherever the owner is known. Otherwise PoolReserve has to guess whose amount was returned.
   void gave_back(PoolOwner owner, std::size_t amount);
 
   // Counts a rejected client. A failed try_take() does not count one by itself, because its caller
@@ -66,10 +67,12 @@ class PoolReserve {
   // Usage has reached the reserve; while false, the members below are empty.
   std::atomic<bool> entered_ = false;
   std::atomic_flag busy_;
-  std::map<PoolOwner, std::size_t> held_;    // how much of the reserve each owner holds; never 0
-  std::map<PoolOwner, std::size_t> beyond_;  // taken beyond the owner's room; never 0
+  std::map<PoolOwner, std::size_t> held_;  // how much of the reserve each owner holds; never 0
+  // How much each owner has taken in excess of what room() allowed it; never 0.
+  std::map<PoolOwner, std::size_t> beyond_;
   std::size_t all_beyond_ = 0;
-  std::size_t unowned_ = 0;  // the growth of usage that no owner took here, such as that by nodes
+  // The growth of usage that was recorded for no principal, such as what nodes have taken.
+  std::size_t unowned_ = 0;
   std::size_t last_used_ = 0;
 };
 

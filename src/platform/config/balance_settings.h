@@ -26,9 +26,9 @@ struct BalanceSettings {
   friend bool operator==(const BalanceSettings&, const BalanceSettings&) = default;
 };
 
-// Returns the settings in force. A value for one broker counts only for the rate, so that the plan
-// does not depend on which node is the active controller. A stored value that does not parse is
-// skipped in favour of the next layer.
+// Returns the settings in force. Only moldau.balance.rate may be set for a single broker. The
+// others take the value for all brokers, so that the planned moves do not depend on which node is
+// the active controller. A stored value that does not parse is skipped in favour of the next layer.
 [[nodiscard]] BalanceSettings resolve_balance(const Layers& layers);
 // Returns resolve_balance().enabled, cheaply enough for each heartbeat.
 [[nodiscard]] bool is_balance_enabled(const Layers& layers);

@@ -21,37 +21,44 @@ namespace moldau::config {
 
 // --- A broker without its metadata log
 
-// The controller adds this to the epochs of that broker's partitions, because the broker's logs may
-// have epochs that a restored quorum does not know. It is more elections than a partition has
-// between a backup and its restore.
+// When a broker registers without its metadata log, the controller adds this to the leader epochs
+// of that broker's partitions, because the broker's logs may have epochs that a quorum restored
+// from a backup does not know. It is more elections than a partition has between a backup and its
+// restore.
 inline constexpr std::int32_t kLeaderEpochsSkipped = 100'000;
-// A follower that sees a jump of at least this size compares its last batches with the leader's. It
-// is half of what the controller skips, since the other history has had elections too.
+// A follower that sees the leader epoch jump by at least this much compares its last batches with
+// the leader's. It is only half of kLeaderEpochsSkipped, since elections have also raised the
+// epochs in the history that the follower's log comes from.
 inline constexpr std::int32_t kEpochLeapMin = 50'000;
 
 // --- Promotions. A term is the time in which one cluster accepts writes for a linked topic.
 
-// No link raises an epoch above this. A fork's epoch may be 2^30, and eras need room below that.
+// No cluster link raises a leader epoch above this. A fork (a new topic that begins with another
+// topic's records) may have the epoch 2^30, and the jumps of kEpochsBetweenEras need room below
+// that.
 inline constexpr base::LeaderEpoch kLinkedEpochMax{1'000'000'000};
-// A term takes the epochs that are left below kLinkedEpochMax, divided by this number. With the
-// part that depends on the cluster id, the epochs last for 23,000 promotions.
+// A promotion raises the leader epoch by the number of epochs that are left below kLinkedEpochMax,
+// divided by this number. It also adds a part that depends on the cluster id. With that part, the
+// epochs last for 23,000 promotions.
 inline constexpr std::int32_t kTermsInRoom = 4'096;
-// A term takes at least this many epochs.
+// The least number of leader epochs that is set aside for the time between two promotions (a term).
 inline constexpr std::int32_t kEpochsOfTermMin = 1'000;
-// A mirror topic's epoch stays at most this far above its source's, or else goes to
-// epoch_above_rivals().
+// How far a mirror topic's leader epoch may be above that of a source that has been promoted. An
+// epoch that is further ahead is raised to at least epoch_above_rivals() (term_epochs.h).
 inline constexpr std::int32_t kMirrorEpochsAheadMax = 50;
 
 // --- Eras
 
-// A new era begins this far above the highest epoch in the metadata and the object store. It is
-// more than a partition gains between two updates of the store's era record, also when several
-// brokers are replaced.
+// When a cluster that runs on copied or restored disks begins a new era (era.h), its leader epochs
+// start this far above the highest one in the metadata and the object store. It is more than a
+// partition gains between two updates of the era in the store, also when several brokers are
+// replaced.
 inline constexpr std::int32_t kEpochsBetweenEras = 1'000'000;
 
 // --- Their relations
 
-// The epochs that a topic's first term takes; later terms take fewer. A promotion adds up to 1/8.
+// How far a topic's first promotion raises the leader epoch; later promotions raise it less. The
+// part that depends on the cluster id adds up to 1/8 of this.
 inline constexpr std::int32_t kEpochsOfTermMax = kLinkedEpochMax.value() / kTermsInRoom;
 
 static_assert(2 * kEpochLeapMin == kLeaderEpochsSkipped);

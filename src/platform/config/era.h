@@ -15,7 +15,8 @@
 
 namespace moldau::config {
 
-// The ConfigRecord that holds the text. Its resource has no name.
+// The resource type and the key of the ConfigRecord that holds Era::to_string(). Its resource has
+// no name.
 inline constexpr std::int8_t kEraResourceType = 111;
 inline constexpr std::string_view kEraKey = "era";
 
@@ -23,13 +24,15 @@ struct Era {
   base::Uuid chain;  // a random id that a cluster shares with all copies of its disks
   base::Uuid id;
   // Every partition got this leader epoch when the era began. It is 0 in the first era, and orders
-  // the eras of a chain.
+  // the eras that have the same `chain`.
   base::LeaderEpoch first_epoch{0};
-  // Each step increments `step` and draws a random `stamp`, so that two copies never take the same
-  // step.
+  // Each regular update of the era in the metadata and the object store (a step) increments `step`
+  // and draws a random `stamp`. So two clusters that run on copies of the same disks never write
+  // the same update.
   std::int64_t step = 0;
   base::Uuid stamp;
-  bool is_copy = false;  // the cluster may only read the store
+  // True if the cluster runs on copied disks, and may therefore only read the object store.
+  bool is_copy = false;
 
   // "1;CHAIN;ID;FIRST-EPOCH;STEP;STAMP;owner", or with "copy" at the end.
   [[nodiscard]] std::string to_string() const;
@@ -39,14 +42,18 @@ struct Era {
 
 enum class EraOrder : std::uint8_t {
   kSame,
-  kBehind,  // the store lacks the last step, or has gone back
-  kParted,  // the store has a step that this metadata has not taken
+  // The object store lacks the metadata's last update of the era, or was restored to an earlier
+  // state.
+  kBehind,
+  // The object store has an update of the era that this metadata has never had.
+  kParted,
 };
 // Returns how the object store's era relates to the metadata's.
 [[nodiscard]] EraOrder compare_eras(const Era& in_store, const Era& in_metadata);
 
-// Reports whether an era or a fork whose first leader epoch is `first` begins after `before`, and
-// no later than `now`.
+// Reports whether the leader epoch `first` is above `before` and at most `now`. `first` is the
+// first epoch of an era, or of a fork (a new topic that begins with another topic's records). If it
+// is 0, there is no such beginning, and the result is false.
 [[nodiscard]] constexpr bool begins_between(base::LeaderEpoch first, base::LeaderEpoch before,
                                             base::LeaderEpoch now) {
   return first > base::LeaderEpoch(0) && before < first && first <= now;

@@ -10,12 +10,14 @@ namespace moldau::config {
 // link_state/promotion_history.h. It is a separate setting, because an older release would mistake
 // a restore for a promotion, and fail back to it.
 inline constexpr std::string_view kRestoredTermsKey = "moldau.link.restored.terms";
-// Holds, for a restored topic, the lowest leader epoch whose producers the topic inherits. Lower
-// epochs are those of a fork's source.
+// Holds, for a topic that was restored from a backup, the lowest leader epoch from whose batches
+// the topic inherits producer state. If the topic is a fork (it began with another topic's
+// records), the lower epochs are those of that other topic.
 inline constexpr std::string_view kRestoredProducersKey = "moldau.link.restored.producers";
 
-// These hold lists of topic ids, for a fork of a linked topic: the topics whose log the fork begins
-// with, and the topics that were merged into those.
+// These are set on a fork (a new topic that begins with another topic's records) of a linked topic.
+// The first lists the ids of the topics whose log the fork begins with. The second lists the ids of
+// the topics in other regions whose records links had merged into those.
 inline constexpr std::string_view kForkedIdsKey = "moldau.link.forked.ids";
 inline constexpr std::string_view kForkedPeersKey = "moldau.link.forked.peers";
 

@@ -23,20 +23,24 @@ inline constexpr std::string_view kTermEpochsKey = "moldau.link.epochs";
 // Holds the highest leader epoch that the topic had when it last truncated divergent records.
 inline constexpr std::string_view kRewoundEpochKey = "moldau.link.epochs.rewound";
 
-// The limits of moldau.link.epochs. Beyond the first it drops the offsets of its oldest terms, and
-// beyond the second those terms.
+// The size limits of the setting moldau.link.epochs, which has an entry for each promotion. Beyond
+// kTermEpochsBytesMax bytes, the oldest entries lose their offsets. Beyond kTermEpochsMax entries,
+// the oldest are dropped.
 inline constexpr std::size_t kTermEpochsBytesMax = 32'000;
 inline constexpr std::size_t kTermEpochsMax = 100;
 
-// Returns the lowest first epoch of a term that follows the epoch `highest`; nothing if the epochs
-// are used up.
+// Returns the lowest leader epoch that a promotion may give a topic whose highest epoch so far is
+// `highest`; nothing if the epochs are used up.
 [[nodiscard]] std::optional<base::LeaderEpoch> first_epoch_after(base::LeaderEpoch highest);
-// Returns the first epoch of a term that begins with a promotion in this cluster; nothing if the
-// epochs are used up. It depends on the cluster id, so that two rivals (mirror topics that are
-// promoted without knowing of each other) can distinguish each other's epochs from their own.
+// Returns the leader epoch that a promotion in this cluster gives a topic whose highest epoch so
+// far is `highest`; nothing if the epochs are used up. It depends on the cluster id, so that two
+// rivals (mirror topics that are promoted without knowing of each other) can distinguish each
+// other's epochs from their own.
 [[nodiscard]] std::optional<base::LeaderEpoch> promoted_epoch_after(base::LeaderEpoch highest,
                                                                     std::string_view cluster_id);
-// Returns an epoch above those of all rivals of the term that begins with `first`.
+// Given the leader epoch `first` that one cluster's promotion began with, returns an epoch above
+// those of all its rivals: other mirrors of the topic that were promoted without knowing of that
+// promotion.
 [[nodiscard]] base::LeaderEpoch epoch_above_rivals(base::LeaderEpoch first);
 // Reports whether `epoch` lies further above `own` than elections explain, so that a promotion must
 // lie between them.
@@ -44,19 +48,20 @@ inline constexpr std::size_t kTermEpochsMax = 100;
 
 struct TermStart {
   base::LeaderEpoch first_epoch{0};
-  base::Offset offset{-1};  // the term's first offset in the partition; -1 if unknown
+  // The partition's first offset after the promotion; -1 if unknown.
+  base::Offset offset{-1};
 
   friend bool operator==(const TermStart&, const TermStart&) = default;
 };
 
-// Returns where each term begins in the partition, the oldest first. The result is empty if
-// moldau.link.epochs cannot be parsed.
+// Returns, for each promotion of the topic, the leader epoch and the offset at which the partition
+// continued, the oldest first. The result is empty if moldau.link.epochs cannot be parsed.
 [[nodiscard]] std::vector<TermStart> term_starts_of(const Values& topic,
                                                     base::PartitionIndex partition);
-// Returns the first epoch of the last term; 0 for a topic that was never promoted.
+// Returns the leader epoch that the topic's last promotion began with; 0 if it was never promoted.
 [[nodiscard]] base::LeaderEpoch term_epoch_of(const Values& topic);
-// Returns `text`, a value of moldau.link.epochs, with one more term. `starts` has the term's first
-// offset in each partition, or is empty if those are not known.
+// Returns `text`, a value of moldau.link.epochs, with an entry for one more promotion. `starts` has
+// each partition's first offset after that promotion, or is empty if those are not known.
 [[nodiscard]] std::string with_term(std::string_view text, base::LeaderEpoch first_epoch,
                                     const std::vector<base::Offset>& starts);
 

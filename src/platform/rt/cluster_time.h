@@ -62,8 +62,8 @@ class CarriedTime {
 struct TimeBounds {
   base::Timestamp earliest{0};  // use this to decide that something has expired
   base::Timestamp likely{0};    // the machine's clock, unless that is known to be wrong
-  // Use this to timestamp something that expires later. It is not `latest`, with which one wrong
-  // clock could delay expiry for years.
+  // The time with which to stamp something that expires later. `latest` is not used for that,
+  // because one wrong clock could then delay the expiry for years.
   base::Timestamp stamp{0};
   base::Timestamp latest{0};  // a timestamp above this certainly lies in the future
 

@@ -25,12 +25,13 @@
 
 namespace moldau::rt {
 
-// Unauthenticated clients can cause a refresh(), so the source gets at most one in this time.
+// The least time between two reads of a credential's source by refresh(). It is limited because
+// unauthenticated clients can cause a refresh().
 inline constexpr base::Duration kRefreshPauseMin = std::chrono::seconds(5);
 
 struct CredentialTerms {
-  std::string holder;  // "listener CLIENTS", "link from-main"
-  std::string kind;    // "token", "signing keys"
+  std::string holder;  // who uses it: "listener CLIENTS", "link from-main"
+  std::string kind;    // what it is: "token", "signing keys"
   // The backoff after a failed read doubles from `pause_min` to `pause_max`. While there is no
   // valid value, it grows only to a second.
   base::Duration pause_min = std::chrono::seconds(1);
@@ -72,7 +73,8 @@ class CredentialCell : public std::enable_shared_from_this<CredentialCell> {
   [[nodiscard]] base::Instant due_at() const { return due_at_; }
   [[nodiscard]] CredentialReport report() const;
 
-  // True for the one caller that is to run keep().
+  // Returns true only to the first caller, which must then run keep(). It is always false for a
+  // credential without a source.
   [[nodiscard]] bool claim() { return source_ != nullptr && !kept_.exchange(true); }
   // Renews the credential until the token stops, or its last handle has gone.
   static Task<> keep(Loop* loop, std::weak_ptr<CredentialCell> weak, StopToken token);

@@ -14,16 +14,16 @@ namespace moldau::sim {
 
 class Backup {
  public:
-  // The node may run.
+  // Copies `directory` with all that is in it. The node may be running.
   Backup(Node& node, std::string_view directory);
 
-  // Puts it in the place of the directory, durably, while the node is down.
+  // Replaces the directory with the saved copy, and makes that durable. The node must be down.
   void restore(Node& node) const;
 
  private:
   struct Entry {
     std::string path;
-    std::optional<std::vector<std::byte>> bytes;  // nothing: a directory
+    std::optional<std::vector<std::byte>> bytes;  // the file's content; nullopt for a directory
   };
 
   void add(FileSystem& files, const std::string& path);

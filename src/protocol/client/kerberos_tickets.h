@@ -22,8 +22,8 @@ class KerberosTickets {
 
   // With more hosts than this, the host with the oldest login loses its ticket.
   static constexpr std::size_t kHostsMax = 1024;
-  // A host that gets no valid ticket is forgotten this long after its last login: it may have left
-  // the cluster together with its principal.
+  // A host for which the client cannot get a valid ticket is forgotten this long after the last
+  // login there, because the host may have left the cluster together with its principal.
   static constexpr std::chrono::minutes kFailingHostKept{1};
 
   KerberosTickets(security::KerberosLogin settings, std::string holder);

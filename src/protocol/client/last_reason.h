@@ -14,7 +14,8 @@ class LastReason {
  public:
   void note(std::string reason) { reason_ = std::move(reason); }
 
-  // Notes a broker's error, and adds the noted one to a timeout or a connection's error.
+  // Remembers the message of `error` if a broker has sent it. If `error` is a timeout or a
+  // connection's error, appends the remembered message to it. Returns the error.
   [[nodiscard]] ClientError track(ClientError error) {
     if (error.kind == ClientErrorKind::kBroker) note(error.message);
     const bool no_response =

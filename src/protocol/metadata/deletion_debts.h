@@ -15,11 +15,12 @@
 
 namespace moldau::metadata {
 
-// The resource type of the notes about deleted topics. The resource name is the topic's name, each
-// key is the id of a deleted topic, and its value is DeletedTopicNote::number.
+// The resource type of the ConfigRecords that remember deleted topics. The resource name is the
+// topic's name, each key is the id of a deleted topic, and its value is DeletedTopicNote::number.
 inline constexpr std::int8_t kDeletedTopicResourceType = 112;
-// Only this many of the newest notes are kept. A note is not removed when its deletion is done,
-// since a disk or the object store may still be restored from an older copy.
+// The metadata remembers only this many deleted topics, the newest ones. A topic is not forgotten
+// when its data has been deleted, since a disk or the object store may still be restored from an
+// older copy.
 inline constexpr std::size_t kDeletedTopicNotesMax = 1'000;
 // The resource type and the key under which tier_switches() is stored. The resource name is the
 // topic's id.
@@ -29,9 +30,9 @@ inline constexpr std::string_view kTierSwitchesKey = "switches";
 struct DeletedTopicNote {
   std::string name;
   base::TopicId id;
-  std::int64_t number = 0;  // A later note has a higher number.
+  std::int64_t number = 0;  // A topic that was deleted later has a higher number.
 };
-// Returns the notes of all deleted topics, oldest first.
+// Returns the deleted topics that the metadata remembers, oldest first.
 [[nodiscard]] std::vector<DeletedTopicNote> deleted_topic_notes(const Image& image);
 // Returns the ids of the deleted topics that had this name, except those that a restore has brought
 // back.

@@ -19,11 +19,13 @@ inline constexpr auto kEraResource = static_cast<ResourceType>(config::kEraResou
 // era in wire::kEraChangeTag.
 inline constexpr std::string_view kDoubtKey = "doubt";
 inline constexpr std::string_view kNoDoubt = "none";
-// A broker's disk or address has changed, so it may be a copy. The cluster's next step, an update
-// of the era in the metadata and the object store, clears this value.
+// A value of kDoubtKey: a broker's disk or address has changed, so the cluster may be running on
+// copied disks. The cluster's next update of the era in the metadata and the object store (a step)
+// clears this value.
 inline constexpr std::string_view kOpenDoubt = "open";
-// No broker has confirmed that the cluster is the original. It then adds to the object store, but
-// deletes no record there.
+// A value of kDoubtKey: no broker has confirmed that the cluster is the original, and not one that
+// was started from copied disks. The cluster then adds to the object store, but deletes no record
+// there.
 inline constexpr std::string_view kHeldDoubt = "held";
 
 [[nodiscard]] inline std::string_view doubt_of(const Image& image) {
@@ -36,9 +38,10 @@ inline constexpr std::string_view kHeldDoubt = "held";
   return image.feature_level(kMoldauVersionFeature) >= kErasLevel;
 }
 
-// Returns whether the cluster may advance its era by steps. At kTiersLevel that needs all brokers
-// on release 0.8.0 or later: an older broker keeps the era, but would write a backup after each
-// step.
+// Returns whether the cluster may regularly update its era in the metadata and the object store
+// (the "steps" of config/era.h). While moldau.version is kTiersLevel, that needs all brokers on
+// release 0.8.0 or later: an older broker keeps the era, but would write a backup after each
+// update.
 [[nodiscard]] inline bool takes_era_steps(const Image& image) {
   if (image.feature_level(kMoldauVersionFeature) != kTiersLevel) return has_eras_level(image);
   for (const auto& [id, broker] : image.brokers()) {

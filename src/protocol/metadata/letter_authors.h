@@ -1,6 +1,7 @@
-// Who has set each of the two settings that order a group's dead letters, as "PRINCIPAL@ADDRESS".
-// That is no setting of the group, since older controllers and standbys refuse a key that they do
-// not know. A setting without an author needs nobody's rights. Pure; any loop.
+// Records who has set each of a share group's two dead-letter settings (config/letter_keys.h), as
+// "PRINCIPAL@ADDRESS". This author is not stored as a setting of the group, since older controllers
+// and standby clusters refuse a key that they do not know. For a setting without an author,
+// nobody's rights are checked. Pure; any loop.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +13,8 @@
 
 namespace moldau::metadata {
 
-// Of ConfigRecords with the group's name and the setting's key (frozen).
+// The resource type of the ConfigRecords that hold the authors (frozen). The resource name is the
+// group's name, and the key is that of the dead-letter setting.
 inline constexpr std::int8_t kLetterAuthorsResourceType = 114;
 
 [[nodiscard]] inline ConfigValues letter_authors(const Image& image, std::string_view group) {

@@ -1,5 +1,7 @@
-// Tagged fields of our own with what a client cannot see otherwise, and needs for a verdict on
-// racks. Kafka neither sends nor reads them. Pure; any loop.
+// Tagged fields of our own that give a client what it needs to judge whether the cluster could lose
+// a rack, and cannot see otherwise: the controllers' racks, and the racks and regions that a commit
+// needs in a topic that the client may not describe. Kafka neither sends nor reads them. Pure; any
+// loop.
 #pragma once
 
 #include <utility>
@@ -15,7 +17,7 @@ namespace moldau::metadata {
   return wire::controller_racks_body_tag(body);
 }
 
-// Empty if the field is missing or malformed.
+// Returns the controllers' racks from `tags`; empty if the field is missing or malformed.
 [[nodiscard]] inline NodeRacks controller_racks_in(const wire::UnknownTags& tags) {
   auto body = wire::controller_racks_body_in(tags);
   if (!body) return {};
@@ -28,7 +30,9 @@ namespace moldau::metadata {
   return wire::hidden_rack_rule_body_tag({.racks = minimum.racks, .regions = minimum.regions});
 }
 
-// No rule if the field is missing or malformed.
+// Returns the racks and regions that a commit needs in a topic that the client may not describe
+// (wire/hidden_topics.h). If the field is missing or malformed, both are 1, which is no
+// restriction.
 [[nodiscard]] inline Minimum hidden_rack_rule_in(const wire::UnknownTags& tags) {
   const auto body = wire::hidden_rack_rule_body_in(tags);
   return body ? Minimum{.racks = body->racks, .regions = body->regions} : Minimum();

@@ -29,7 +29,8 @@ enum class Place : std::uint8_t {
 [[nodiscard]] bool lies_in(const base::DirectoryId& recorded, const base::DirectoryId& directory);
 
 // How complete a replica's log is known to be. An election prefers the earlier values. The numbers
-// of this enum and of Presence are sent in replica_status_tag.h, and are frozen.
+// of this enum and of Presence are sent in the tagged field of replica_status_tag.h, and are
+// frozen.
 enum class Records : std::uint8_t {
   kInSync = 0,
   kEligible = 1,    // The replica is in the ELR, and the ISR is empty.

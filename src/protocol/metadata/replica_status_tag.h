@@ -24,7 +24,8 @@ using ReplicaStatuses = std::map<base::BrokerId, ReplicaStatus>;
   return wire::replica_status_body_tag(body);
 }
 
-// Without the replicas whose status only a later release knows.
+// Returns the status of each replica from `tags`. It leaves out a replica whose status has a value
+// that only a later release knows.
 [[nodiscard]] inline ReplicaStatuses replica_statuses_in(const wire::UnknownTags& tags) {
   const auto body = wire::replica_status_body_in(tags);
   if (!body) return {};

@@ -92,8 +92,8 @@ inline constexpr auto kReservedTopics = [] {
   return row->reserved_while(image) ? row : nullptr;
 }
 
-// Returns whether the name is always reserved. Clients see such a topic as internal, and neither a
-// fork nor a Streams topology may create it.
+// Returns whether the name is always reserved. Clients see such a topic as internal, and neither
+// `moldau topic fork` nor a Streams topology may create it.
 [[nodiscard]] constexpr bool is_clusters_own(std::string_view name) {
   const ReservedTopic* row = reserved_row(name);
   return row != nullptr && row->reserved_while == nullptr;

@@ -10,15 +10,16 @@
 
 namespace moldau::metadata {
 
-// Checks by name alone whether the topic could be set aside. It returns false for almost all
-// ordinary topics.
+// Checks by name alone whether the cluster may have created `topic` to hold records of another
+// topic, as it does TOPIC.diverged-N. It returns false for almost all ordinary topics.
 [[nodiscard]] bool may_be_set_aside(std::string_view topic);
 // Returns `name` without the prefix "__rehearsal.", if it has that prefix.
 [[nodiscard]] std::string_view unrehearsed(std::string_view name [[clang::lifetimebound]]);
-// Returns the name of the origin topic as far as the name `topic` shows it, or else `topic` itself.
+// Returns the name of the topic whose records `topic` holds, as far as the name shows it: TOPIC for
+// TOPIC.diverged-N. Returns `topic` itself if the name shows none.
 [[nodiscard]] std::string_view named_origin(std::string_view topic [[clang::lifetimebound]]);
-// Returns the name of the topic whose records `topic` holds, even if that origin is deleted. It is
-// empty for a topic that is not set aside.
+// Returns the name of the topic whose records `topic` holds, even if that topic is deleted. It is
+// empty unless the cluster has filled `topic` with another topic's records.
 [[nodiscard]] std::string_view set_aside_from(const Image& image [[clang::lifetimebound]],
                                               std::string_view topic [[clang::lifetimebound]]);
 

@@ -39,7 +39,9 @@ struct Comparison {
   // The end offset of the batch that decided. With kUnknown, the offset from which to read both
   // logs next.
   base::Offset end{0};
-  bool damaged = false;  // a read has a placeholder, or a batch with a wrong checksum
+  // True if one of the reads has a batch with a wrong checksum, or a placeholder (a batch that
+  // stands where damaged records were).
+  bool damaged = false;
 };
 
 // Compares reads of two logs from the same offset. The first pair of batches that proves anything

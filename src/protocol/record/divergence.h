@@ -1,6 +1,7 @@
-// Finds the newest batch that two logs have in common. Two histories do not meet again, and they
-// seldom part long before their end, so the search looks back in growing steps and then halves.
-// The caller reads, so a log may be a replica's, another cluster's or a store's. Pure; any loop.
+// Finds the newest batch that two logs have in common. Logs that have diverged do not agree again
+// later, and they seldom diverge long before their end. So the search looks back from the end in
+// growing steps, and then bisects. The caller does the reading, so a log may be that of a replica,
+// of another cluster or of an object store. Pure; any loop.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,6 @@
-// Finds the schema by which a query reads a writer's records: the latest version of the writer's
-// subject. A subject's latest version is asked for once, so a running query keeps its meaning.
+// Finds the schema by which an SQL query reads records: the latest version of the subject that has
+// the schema with which they were written (the writer's schema). A subject's latest version is
+// fetched only once, so that a running query keeps its meaning.
 #pragma once
 
 #include <cstddef>
@@ -17,22 +18,28 @@
 
 namespace moldau::schema_client {
 
-// Of the subjects that may be that of one writer, and of all that are remembered.
+// kWriterSubjectsMax limits the subjects that are candidates for one writer's schema; with more,
+// its records are read as written. kLatestSubjectsMax limits the subjects whose latest version is
+// remembered.
 inline constexpr std::size_t kWriterSubjectsMax = 16;
 inline constexpr std::size_t kLatestSubjectsMax = 10'000;
-// Of the versions between a writer's and the latest that are read to tell a renaming.
+// At most this many versions between a writer's schema and the latest are read, to find out whether
+// a Protobuf field was renamed, or was dropped and its number reused (serde/renamings.h).
 inline constexpr std::int32_t kVersionsBetweenMax = 100;
 
 struct ReadingPlan {
   std::vector<base::TopicName> topics;
-  // It waits for a registry that is away. Any other query warns, and reads records as written.
+  // True for a continuous query, which waits for an unreachable schema registry. Any other query
+  // warns, and reads records as they were written.
   bool continuous = false;
   serde::Reading reading;
 };
 
 struct LaterSchema {
   LoadedSchema loaded;
-  serde::Numbers reused;  // that a version in between has dropped
+  // The Protobuf numbers of fields and enum values that a version between the writer's and this one
+  // has dropped, so that they now mean something new.
+  serde::Numbers reused;
 };
 
 class LatestVersions {
@@ -41,7 +48,9 @@ class LatestVersions {
       : registry_(&registry), plan_(std::move(plan)) {}
 
   [[nodiscard]] ReadingPlan& plan() { return plan_; }
-  // Nothing if the writer is the latest, and, with a warning, if that cannot be found.
+  // Returns the latest version in the subject of the schema `writer`. Returns nullopt if `writer`
+  // is the latest itself. If the latest cannot be found, it also returns nullopt, and adds a
+  // warning to the plan.
   rt::Task<Result<std::optional<LaterSchema>>> after(serde::SchemaName name,
                                                      const LoadedSchema* writer);
 
@@ -52,7 +61,8 @@ class LatestVersions {
   };
 
   struct Successor {
-    std::int32_t id = 0;  // of the latest. If that is the writer's, the rest is empty.
+    // The schema id of the latest version. If that is the writer's id, the other fields are empty.
+    std::int32_t id = 0;
     std::string subject;
     std::int32_t written_version = 0;
   };
@@ -69,7 +79,8 @@ class LatestVersions {
   Registry* registry_;
   ReadingPlan plan_;
   std::map<std::string, Latest> latest_;
-  bool gave_up_ = false;  // so that the query waits only once for a registry that is away
+  // Set once the schema registry was unreachable, so that the query does not wait for it again.
+  bool gave_up_ = false;
 };
 
 }  // namespace moldau::schema_client

@@ -17,8 +17,9 @@ struct Reading {
   std::set<std::string, std::less<>> names;  // the field names in the query's JSON paths
   std::set<std::string, std::less<>> texts;  // its string literals, which may be enum symbols
   std::set<std::string> warnings;            // warnings that the query has not collected yet
-  // Each field name in a path, as a pair of the name before it and the name itself. The first is
-  // empty where the query's text does not show it.
+  // Each field name in the query's JSON paths, as a pair of the name before it and the name itself:
+  // $.a.b has the pair (a, b). The first of a pair is empty where the query's text does not show
+  // it.
   std::set<std::pair<std::string, std::string>> steps;
   // The fields with which the query computes, or which it compares with a number. In these, a time
   // that only a Kafka Connect type name identifies stays its stored number. An empty name stands

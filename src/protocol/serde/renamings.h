@@ -16,7 +16,9 @@ using Numbers = std::set<std::pair<std::string, int>>;
 
 // Returns the numbers that `latest` has under another name than `written`.
 [[nodiscard]] Numbers renamed_numbers(const Schema& written, const Schema& latest);
-// Moves the numbers that `between` lacks from `renamed` to `reused`.
+// `between` is a version between the writer's schema and the latest. This moves the field and enum
+// numbers that it lacks from `renamed` to `reused`: they were dropped, so their new name means
+// something new.
 void find_reused(const Schema& between, Numbers& renamed, Numbers& reused);
 // Like Schema::reader(), but a number in `reused` counts as something new in `latest`, and not as
 // renamed.

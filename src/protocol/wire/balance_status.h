@@ -15,7 +15,8 @@
 namespace moldau::wire {
 
 struct BalanceStatus {
-  // It is kBlocked exactly when there are obstacles. Other moves may run meanwhile.
+  // The state is kBlocked exactly when `obstacles` is not empty. Other replica moves may run
+  // meanwhile.
   enum class State : std::uint8_t { kOff = 0, kIdle = 1, kMoving = 2, kBlocked = 3 };
   using Obstacle = BalanceObstacle;
 
@@ -23,7 +24,7 @@ struct BalanceStatus {
   std::vector<Obstacle> obstacles = {};
   // These brokers have been fenced for moldau.balance.down.ms.
   std::vector<base::BrokerId> dead_brokers = {};
-  // These brokers have had replicas in an offline directory for as long.
+  // These brokers have had replicas in an offline log directory for moldau.balance.down.ms.
   std::vector<base::BrokerId> brokers_with_dead_directory = {};
 
   friend bool operator==(const BalanceStatus&, const BalanceStatus&) = default;

@@ -1,5 +1,6 @@
-// A mirror of a mirror cannot ask the writer. DescribeLinks says so in `state_left`, and each
-// command that reports a lag or a comparison repeats it. Pure; any loop.
+// A mirror topic whose source is itself a mirror cannot ask the cluster in which clients write the
+// topic. DescribeLinks says so in `state_left`, and each command that reports a lag or a comparison
+// repeats that remark. Pure; any loop.
 #pragma once
 
 #include <algorithm>
@@ -9,7 +10,8 @@
 
 namespace moldau::wire {
 
-// Clients recognise it by its text (frozen).
+// The remark in DescribeLinks about a mirror of a mirror. Clients recognise it by its text, which
+// is therefore frozen.
 inline constexpr std::string_view kChainedMirror =
     "The source is a mirror itself. What it lacks of the writer's records is not compared, and "
     "counts neither as lag nor as lost.";

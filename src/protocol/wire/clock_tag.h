@@ -14,7 +14,8 @@
 
 namespace moldau::wire {
 
-// No sum of two such times overflows.
+// The latest time that is accepted in these fields. It is low enough that no sum of two times
+// overflows.
 inline constexpr base::Timestamp kClockTimeMax{std::int64_t{1} << 60};
 
 using ClockReport = ClockReportBody;
@@ -22,18 +23,21 @@ using ClockReport = ClockReportBody;
 struct ClockVerdict {
   enum class Kind : std::uint8_t {
     kNone = 0,    // no majority agrees, or this is not the active controller
-    kAlone = 1,   // no other node has a say
-    kAgreed = 2,  // on `time`
+    kAlone = 1,   // no other node's clock counts
+    kAgreed = 2,  // most nodes agree on `time`
   };
 
   Kind kind = Kind::kNone;
-  // With kNone, the time to stamp by, or 0 until most voters have reported.
+  // With kAgreed, the agreed time. With kNone, the time with which to stamp something that expires
+  // later, or 0 until most voters have reported their clocks.
   base::Timestamp time{0};
   std::int64_t ticket = -1;
-  // Clients do not reach these nodes, so the broker that gets this verdict speaks for them.
+  // The controllers whose clocks are wrong. Clients cannot reach those nodes, so the broker that
+  // gets this response reports them among its own health problems.
   std::vector<base::BrokerId> wrong_controllers = {};
-  // These two with kNone. They are 0 when the controller does not know or does not tell.
-  base::Timestamp reached{0};  // it is at least this late
+  // The next two are set only with kNone. They are 0 if the controller does not know or does not
+  // send them.
+  base::Timestamp reached{0};  // the true time is at least this late
   base::Timestamp slowest{0};  // the earliest clock of the nodes that run
 };
 
@@ -59,7 +63,8 @@ struct ClockVerdict {
   return report;
 }
 
-// Nothing when the controller does not judge clocks. A verdict that makes no sense is kNone.
+// Returns the controller's verdict on the time from a response's `tags`, or nothing if the
+// controller does not compare clocks. A verdict with invalid values is returned as kNone.
 [[nodiscard]] inline std::optional<ClockVerdict> clock_verdict_in(const UnknownTags& tags) {
   auto body = clock_verdict_body_in(tags);
   if (!body) return std::nullopt;

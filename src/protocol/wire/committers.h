@@ -1,6 +1,7 @@
-// The committers of a topic: the producers whose transactions have committed its groups' offsets,
-// each with its latest epoch. They are the only trace of a transaction without records. Cuts and
-// topic settings have them as one text (frozen). Pure; any loop.
+// The committers of a topic are the producers whose transactions have committed a group's offsets
+// for it, each with its latest epoch. They are the only trace of a transaction that wrote no
+// records. The list is stored as one text, whose format is frozen, in topic settings and in a
+// wire::Cut (end offsets that split no transaction). Pure; any loop.
 #pragma once
 
 #include <cstddef>
@@ -12,9 +13,10 @@
 
 namespace moldau::wire {
 
-// A setting holds this much, which is over 1,000 producers.
+// The size limit of committers_text(), so that it fits into a setting. It is enough for over 1,000
+// producers.
 inline constexpr std::size_t kCommittersBytesMax = 30'000;
-// Ends a text that leaves some out.
+// committers_text() ends with this if it had to leave some producers out.
 inline constexpr std::string_view kMoreCommitters = "+";
 
 using Committers = std::map<base::ProducerId, base::ProducerEpoch>;

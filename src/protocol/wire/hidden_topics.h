@@ -1,6 +1,7 @@
-// A tagged field of our own in Metadata, so that ACLs do not change a verdict on the cluster. A
-// request with it gets only the topics that its principal may not describe, without their names and
-// ids. Kafka neither sends nor reads it. Pure; any loop.
+// A tagged field of our own in Metadata. A request with it gets only the topics that its principal
+// may not describe, without their names and ids. A tool that judges the whole cluster, such as
+// whether it could lose a rack, thus reaches the same result whatever the ACLs hide from it. Kafka
+// neither sends nor reads the field. Pure; any loop.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +18,8 @@ namespace moldau::wire {
   return hidden_topic_body_tag({.min_isr = min_isr});
 }
 
-// Zero when the field is missing or malformed.
+// Returns the min.insync.replicas of a topic that the principal may not describe; zero if the field
+// is missing or malformed.
 [[nodiscard]] inline std::uint32_t hidden_min_isr_in(const UnknownTags& tags) {
   return hidden_topic_body_in(tags).value_or(HiddenTopicBody()).min_isr;
 }

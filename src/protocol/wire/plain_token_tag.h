@@ -1,7 +1,8 @@
-// Tagged fields of our own in a DelegationTokenRecord: where its requester had logged in with
-// PLAIN, and where its owner, if that is somebody else, was a PLAIN user. The second is also in a
-// forwarded CreateDelegationToken, and both are in a RenewDelegationToken of kTokenBinder. Kafka
-// does not read them. Pure; any loop.
+// Two tagged fields of our own in a DelegationTokenRecord. The first says at which node or edge the
+// token's requester had logged in with SASL/PLAIN. The second says where its owner, if that is
+// somebody else, was a PLAIN user. The second is also in a forwarded CreateDelegationToken, and
+// both are in a RenewDelegationToken that is sent as kTokenBinder. Kafka does not read them. Pure;
+// any loop.
 #pragma once
 
 #include <string>
@@ -12,11 +13,14 @@
 
 namespace moldau::wire {
 
-// No login yields this principal. Its renewal renews nothing, and adds the tags that a token lacks.
-// Older controllers refuse it, since it is no renewer.
+// The principal as which a node sends a RenewDelegationToken that does not renew the token, but
+// adds the PLAIN tags that it lacks. No login yields this principal. Older controllers refuse the
+// request, since the principal is not among the token's renewers.
 inline constexpr std::string_view kTokenBinder = "Node:plain-users";  // frozen
 
-// Edges with one principal that advertise one address are the same to their clients.
+// Returns the PlainLogin that stands for a login at an edge (a proxy near distant clients). It
+// names only the edge's principal and advertised address, because clients cannot distinguish edges
+// that share both.
 [[nodiscard]] inline PlainLogin login_at_edge(const std::string& principal,
                                               const std::string& address) {
   return {.node = base::BrokerId(-1), .listener = principal + "@" + address};

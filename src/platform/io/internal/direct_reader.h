@@ -17,8 +17,10 @@
 
 namespace moldau::io::internal {
 
-// Tracks whether a disk is so fast that a second reader of the same data can afford to read it from
-// the disk again. One fast read proves that, since the slow ones may have waited for a CPU core.
+// Tracks whether a disk is fast enough for direct I/O, with which a second reader of the same data
+// has to read it from the disk again. After kSlowReadsMax slow reads in a row, the disk counts as
+// slow for kSlowFor. One fast read resets the count, since the slow ones may only have waited for a
+// CPU core.
 class ReadPace {
  public:
   static constexpr std::size_t kSlowReadsMax = 64;

@@ -15,24 +15,27 @@ class EventLoop;
 
 class Visitor {
  public:
-  // If a visit has been owed for this long, the loop is woken after all. A visit that has lasted
-  // this long starts no further job.
+  // If this thread has not run a loop this long after promising it with owe(), the loop's own
+  // thread is woken after all. A thread that has run another's loop for this long starts no further
+  // job there.
   static constexpr base::Duration kPatience = std::chrono::microseconds(500);
 
   Visitor();
   Visitor(const Visitor&) = delete;
   Visitor& operator=(const Visitor&) = delete;
-  // Wakes the loop that is still owed a visit, if any.
+  // If this thread has promised with owe() to run a loop and has not done so, wakes that loop.
   ~Visitor();
 
-  // Promises that this thread will visit `loop`, which it has posted to and found asleep. Returns
-  // false if it cannot, and the caller then has to wake the loop.
+  // Promises that this thread will itself run (visit) `loop`, to which it has posted a job and
+  // whose own thread is asleep. Returns false if it cannot, and the caller then has to wake the
+  // loop.
   [[nodiscard]] static bool owe(EventLoop& loop);
-  // Wakes the loop that has been owed a visit for longer than kPatience. Call it between two jobs.
+  // Wakes the loop that this thread has promised to run, if that promise is older than kPatience.
+  // Call it between two jobs.
   static void wake_if_late();
 
-  // Runs the loop that is owed a visit, then the one that this visit has posted to, and so on.
-  // Returns false if it has run none.
+  // Runs the loop that this thread has promised with owe() to run, then the loop to which those
+  // jobs have posted, and so on. Returns false if it has run none.
   bool visit();
 
  private:

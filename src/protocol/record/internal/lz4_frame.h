@@ -1,8 +1,8 @@
-// Lz4Frame unpacks an LZ4 frame block by block, and checks all that the frame says of itself.
-// liblz4's own reader takes twice the largest block that the header allows: 8 MiB for each batch of
-// franz-go that is read at one time. Only what Java's reader knows is accepted, because anything
-// else would be acknowledged here and unreadable there. Bytes after the frame are ignored, as in
-// Java.
+// Lz4Frame decompresses an LZ4 frame block by block, and checks all that the frame says of itself.
+// liblz4's own frame reader is not used, because it allocates twice the largest block that the
+// header allows: 8 MiB for each batch of franz-go that is being read. Only frames that Java's
+// reader supports are accepted, because the broker would otherwise acknowledge batches that Java
+// clients cannot read. Bytes after the frame are ignored, as in Java.
 #pragma once
 
 #include <cstddef>
@@ -41,7 +41,8 @@ class Lz4Frame {
   base::Bytes rest_;
   unsigned flags_ = 0;
   std::size_t block_bytes_max_ = 0;
-  std::uint64_t stated_bytes_ = 0;  // 0: the header does not say
+  // The decompressed size that the frame's header states; 0 if it states none.
+  std::uint64_t stated_bytes_ = 0;
   std::uint64_t unpacked_bytes_ = 0;
   XXH32_state_t checksum_{};
   bool ended_ = false;

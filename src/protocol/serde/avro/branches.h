@@ -32,7 +32,8 @@ enum class Fit : std::uint8_t { kExact, kGood, kPossible, kNone };
 [[nodiscard]] std::optional<std::size_t> branch_named_by(const Type& of_union,
                                                          const json::Value& value);
 
-// Fills in Type::contested, once all types are complete.
+// Marks, in Type::contested, each union branch whose JSON may look like that of another branch.
+// Call it once all types are complete.
 void mark_contested(Model& model);
 
 // Whether `text`, the JSON of a value of this branch, must be wrapped in the branch's name. Returns

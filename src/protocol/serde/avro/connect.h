@@ -29,8 +29,8 @@ namespace moldau::serde::avro {
 // and appends nothing, if the number exceeds the limits of logical.h.
 [[nodiscard]] bool append_unscaled(std::string& out, std::string_view bytes, std::int64_t scale);
 
-// Whether the query names the field, and none of these members of its values. `field` is empty
-// for a whole key or value.
+// Whether the SQL query wants the value of `field` as a whole: its paths name the field, and none
+// of them continues into one of `members`. `field` is empty for a record's whole key or value.
 [[nodiscard]] bool wants_whole(const Reading& reading, std::string_view field,
                                std::initializer_list<std::string_view> members = {});
 [[nodiscard]] bool wants_logical(const Reading& reading, std::string_view field, ConnectType type);

@@ -36,7 +36,7 @@ struct View {
   const Type* written = nullptr;
   const Type* wanted = nullptr;
   std::string_view field;  // the name of the nearest enclosing field
-  bool is_sought = false;  // the query names that field
+  bool is_sought = false;  // the SQL query names `field`
 
   // The type by which values are printed: `wanted`, a branch of it, or `written`. Null until
   // Views::open() has been called.
@@ -53,7 +53,8 @@ class Views {
   Views(const Type& written, const Type& latest, Reading& reading);
 
   [[nodiscard]] View& root() const { return *root_; }
-  // Computes the view. Returns false if kViewStepsMax has been used up.
+  // Fills in `view`: the type by which it prints values, and its inner views and members. Returns
+  // false if kViewStepsMax has been used up.
   [[nodiscard]] bool open(View& view);
   [[nodiscard]] std::string_view symbol(const View& view, std::size_t index);
   void warn_of_branch(View& view);

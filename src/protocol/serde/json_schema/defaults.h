@@ -50,7 +50,8 @@ class Defaults {
   void open(Place& place);
   void add_default(Place& place, std::string_view name, const Nodes& nodes);
   [[nodiscard]] avro::ConnectType connect_type_of(const Nodes& nodes);
-  // `field` is the nearest declared property around the value.
+  // Appends `value` to `out` as JSON, with the defaults filled in. `field` is the nearest declared
+  // property around the value.
   void put(std::string& out, const json::Value& value, Place* place, std::string_view field);
   // Appends the value as a Kafka Connect time or decimal. Returns false if it has appended nothing.
   [[nodiscard]] bool put_connect_value(std::string& out, const json::Value& value, Place* place,

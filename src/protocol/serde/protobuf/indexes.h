@@ -24,8 +24,8 @@ inline constexpr std::string_view kMovedComment =
 
 // What a schema, as it was sent, reveals about how its sender counts messages.
 struct Origin {
-  bool is_text = false;
-  bool has_places = false;
+  bool is_text = false;       // the schema was sent as text, not as a descriptor
+  bool has_places = false;    // it has a message that reserves an index (kPlaceSuffix)
   bool is_moved = false;      // it has kMovedComment
   bool has_late_map = false;  // a `map<>` or a group stands behind a declared message
   bool unclear = false;       // a `map<>` or a group stands before a declared message
@@ -33,8 +33,9 @@ struct Origin {
   std::vector<int> by_text = {};
 };
 
-// Reorders the file's nested messages so that map entries and groups take the indexes that their
-// places reserve. `is_text` says that the schema was sent as text, not as a descriptor.
+// Reorders the file's nested messages so that map entries and groups take the indexes that empty
+// messages with kPlaceSuffix reserve for them. `is_text` says that the schema was sent as text, not
+// as a descriptor.
 [[nodiscard]] Result<Origin> fill_places(pb::FileDescriptorProto& file, bool is_text);
 
 [[nodiscard]] std::string indexes_of(const pb::Descriptor& type);
@@ -44,7 +45,8 @@ class MessageIndexes {
   MessageIndexes() = default;
   explicit MessageIndexes(const pb::FileDescriptor& file);
 
-  // The message that indexes name under each way of counting, or null if they name none.
+  // The message type that a record's indexes name, or null if they name none. `by_descriptor`
+  // counts map entries and groups among the nested messages, and `by_text` does not.
   struct Named {
     const pb::Descriptor* by_descriptor = nullptr;
     const pb::Descriptor* by_text = nullptr;
@@ -52,14 +54,15 @@ class MessageIndexes {
   // Removes the message indexes from the front of the payload, and returns what they name.
   [[nodiscard]] Named take(std::string_view& payload) const;
 
-  // Returns the first message whose index differs between the two ways of counting, or null.
+  // Returns the first message whose index depends on whether map entries and groups are counted, or
+  // null.
   [[nodiscard]] const pb::Descriptor* first_shifted() const { return first_shifted_; }
   // The index of each declared message in its parent, in the order of the text.
   [[nodiscard]] const std::vector<int>& all() const { return all_; }
   // The index of each group, by its full name.
   [[nodiscard]] const std::map<std::string_view, int>& groups() const { return groups_; }
-  // Whether the two ways of counting differ for a message that no field of the file has as its
-  // type.
+  // Whether counting map entries and groups changes the indexes of a message that no field of the
+  // file has as its type.
   [[nodiscard]] bool shifts_a_record_type() const { return shifts_a_record_type_; }
 
  private:

@@ -122,7 +122,8 @@ template <class Body>
   return out.size_of([&] { put(out, body); });
 }
 
-// Allocates once, since `size` is that of the encoded body.
+// Encodes `body` as the tagged field `tag`. `size` is the size of the encoded body, so that the
+// buffer is allocated only once.
 template <class Body>
 [[nodiscard]] UnknownTag write(std::uint32_t tag, const Body& body, std::size_t size) {
   Writer out(size);
