@@ -214,7 +214,9 @@ class LogCheck {
          .what = "segment files are missing",
          .from = from,
          .upto = first,
-         .remedy = "restore them from a backup, or do without: the log goes on behind them",
+         .remedy = "the node copies the records from the partition's other replicas. Only if there "
+                   "are none, restore the files from a backup, or do without: the log goes on "
+                   "behind them",
          .repairable = false});
   }
 

@@ -206,9 +206,10 @@ rt::Task<Result<void>> load_missing(LogState* log, FoundPartition found) {
     co_return Result<void>();
   }
   LOG_ERROR(log->store->loop->log(), "storage",
-            "{path} is missing, and the checkpoints say that it ended at offset {end_offset}. The "
-            "partition goes on there; to have its records back, stop the node and restore the "
-            "directory from a backup",
+            "{path} is missing, and the checkpoints say that it ended at offset {end_offset}. If "
+            "the partition has other replicas, this one copies the records from them. If it has "
+            "none, it goes on at that offset: only then stop the node and restore the directory "
+            "from a backup",
             log->path, end);
   log->store->loop->mark("partition directory missing");
   CO_TRY(co_await internal::make_directory_anew(log));

@@ -117,8 +117,9 @@ bool LogLoader::report_missing_segments() const {
   if (start >= first) return false;
   LOG_ERROR(log.store->loop->log(), "storage",
             "{path} begins at offset {first_offset}, and its last run left it from offset "
-            "{log_start} on: files are missing. What is there is served; to have the rest back, "
-            "stop the node and restore them from a backup",
+            "{log_start} on: files are missing. If the partition has other replicas, this one "
+            "copies the records from them. Only if it has none, stop the node and restore the "
+            "files from a backup",
             log.path, first, start);
   log.store->stats.lost_offsets += static_cast<std::uint64_t>(first - start);
   return true;
