@@ -113,7 +113,13 @@ def a_damaged_log(commands):
         for path in str(node.data), f"{node.data}/hurt-0/.":
             refused = client.run("log", command, path, status=1)
             expect(b"is in use" in refused.stderr, f"{refused.stderr}")
+    node.kill()
+    warning = client.run("log", "check", str(node.data)).stderr
+    expect(b"shows no clean shutdown" in warning, f"after a crash: {warning}")
+    node.start()
     node.stop()
+    warning = client.run("log", "check", str(node.data)).stderr
+    expect(b"warning" not in warning, f"after a clean stop: {warning}")
     log = str(node.data / "hurt-0")
     expect(client.document("log", "check", str(node.data))["findings"] == [], "it was whole")
 

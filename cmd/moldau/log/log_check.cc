@@ -195,6 +195,17 @@ rt::Task<> note_losses(rt::Loop& loop, const std::string& log,
               written.error().to_string());
 }
 
+// Beyond its recovery point a log's damage looks like a write that a crash has cut short.
+void warn_of_crashes(const LogsToCheck& logs) {
+  for (const auto& [path, held] : logs.held) {
+    if (held.notes.stopped_cleanly) continue;
+    print_error("warning: " + path +
+                " shows no clean shutdown, so this command cannot find damage in the journal, or "
+                "in the records after a log's recovery point. To check those too, start the node, "
+                "stop it with SIGTERM, and run the command again");
+  }
+}
+
 rt::Task<int> check_logs(rt::Loop& loop, const LogCheckOptions& options) {
   const auto found = co_await find_logs(loop.disk(), options);
   if (!found) co_return found.error();
@@ -217,6 +228,7 @@ rt::Task<int> check_logs(rt::Loop& loop, const LogCheckOptions& options) {
     totals.add(log->findings);
   }
   print_totals(totals, options);
+  warn_of_crashes(*found);
   const bool well = std::ranges::none_of(totals.findings, [&](const storage::LogFinding& finding) {
     return options.repair ? stays(finding) : is_damage(finding);
   });
