@@ -66,7 +66,7 @@ bool upholds_claim(const ClaimFacts& facts) {
     return !facts.leader_inherited || facts.follower_eligible || facts.follower_newer;
   }
   // After most failovers a follower has a few records that nobody was told of.
-  if (facts.leader_trusted || facts.follower_offline) return false;
+  if (facts.leader_trusted || facts.follower_lost) return false;
   // A later epoch alone proves nothing: a leader commits older records without writing its own.
   return !facts.leader_inherited || (facts.follower_eligible && facts.follower_newer);
 }

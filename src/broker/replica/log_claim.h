@@ -59,8 +59,8 @@ struct ClaimFacts {
   bool follower_newer = false;
   // The follower is in the ISR or the ELR, so it lacks no committed record.
   bool follower_eligible = false;
-  // The metadata shows the follower's replica as offline.
-  bool follower_offline = false;
+  // The follower's disk has failed, is empty or was restored, so its records prove nothing.
+  bool follower_lost = false;
   // A cluster link may have truncated the follower's records from the leader's log on purpose,
   // while the follower was away.
   bool cut_on_purpose = false;

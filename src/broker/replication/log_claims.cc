@@ -119,7 +119,7 @@ bool LogClaims::yields_to(const metadata::Image& image, base::BrokerId follower,
                         log()->epoch_for_offset(own_from - 1).value_or(base::kNoLeaderEpoch),
       .follower_eligible = is_candidate(*registration, follower),
       // A replica that has only withdrawn, as for a handover, may have the last committed records.
-      .follower_offline = is_lost(image, *registration, follower),
+      .follower_lost = is_lost(image, *registration, follower),
       .cut_on_purpose = partition().recovery().keeper.copy_facts().may_have_rewound};
   if (!replica::upholds_claim(facts)) return false;
   // This log is an older copy, and the follower may lack committed records too. So the partition
