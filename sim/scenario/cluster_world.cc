@@ -47,7 +47,7 @@ TrialOptions cluster_trial(const ClusterShape& shape, base::Rng& rng) {
   for (const auto& [key, value] : shape.more) properties.set(key, value);
   properties.set("moldau.disk.reserve.bytes", std::to_string(kClusterReserveBytes));
   return {.broker = std::move(properties),
-          .loops = 1 + rng.below(2),
+          .loops = one_of<std::size_t>(rng, {1, 2, 3, 4}),
           .dynamic_quorum = shape.dynamic_quorum,
           .sole_controller = shape.sole_controller,
           .racks = shape.racks};

@@ -111,6 +111,7 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
                               .logins = &logins_};
   std::vector<LoopListeners> shards;
   std::vector<Quotas*> quotas;
+  std::vector<ReplicaFetchers*> fetchers;
   for (rt::Loop* loop : loops_) {
     Shard& shard = *shards_.emplace_back(
         std::make_unique<Shard>(*this, *loop, network, group_count_, transaction_bytes_));
@@ -119,8 +120,10 @@ Broker::Broker(rt::Loops loops, config::BrokerConfig config, Guards guards,
     processors_.push_back(&shard);
     shards.push_back(shard.listeners());
     quotas.push_back(&shard.quotas());
+    fetchers.push_back(&shard.replicas().fetchers());
   }
   for (Quotas* of_loop : quotas) of_loop->set_loops(quotas);
+  for (ReplicaFetchers* of_loop : fetchers) of_loop->set_loops(fetchers);
   activity_ = std::make_unique<ActivityRecorder>(*this);
   publisher_ = std::make_unique<MetadataPublisher>(
       loop0(), std::move(shards),

@@ -3,6 +3,7 @@
 #include "apis/records/follower_fetch.h"
 #include "node/cluster_test.h"
 #include "replication/aligned_records.h"
+#include "replication/replica_fetcher.h"
 #include "wire/alter_partition_reassignments_request.h"
 #include "wire/alter_partition_reassignments_response.h"
 #include "wire/delete_records_request.h"

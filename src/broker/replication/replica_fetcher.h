@@ -1,10 +1,12 @@
-// ReplicaFetcher copies the partitions of one loop that one other broker leads, over one connection
-// and one incremental fetch session. It asks for an offset only when everything below is durable
-// here, because the leader counts a fetch as the acknowledgement. A partition that has to be
-// loaded, truncated or tried again later leaves the session meanwhile, so it delays no other one.
-// One loop. Behaviour: KIP-101, KIP-227, KIP-320, KIP-595 (truncation by the fetch response).
+// ReplicaFetcher copies the partitions of one loop that one other broker leads. A LeaderConnection
+// fetches for it: the one that all loops share, or one of its own (replica/fetch_sharing.h). It
+// asks for an offset only when everything below is durable here, because the leader counts a fetch
+// as the acknowledgement. A partition that has to be loaded, truncated or tried again later leaves
+// the session meanwhile, so it delays no other one. One loop. Behaviour: KIP-101, KIP-320, KIP-595
+// (truncation by the fetch response).
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -16,7 +18,8 @@
 #include "base/backoff.h"
 #include "base/ids.h"
 #include "base/reused_memory.h"
-#include "peers/peer_channel.h"
+#include "replica/fetch_sharing.h"
+#include "replication/leader_connection.h"
 #include "replication/partition.h"
 #include "rt/scope.h"
 #include "rt/sync.h"
@@ -25,6 +28,8 @@
 #include "wire/fetch_response.h"
 
 namespace moldau::broker {
+
+class ReplicaFetchers;
 
 class ReplicaFetcher {
  public:
@@ -40,12 +45,20 @@ class ReplicaFetcher {
   // Returns how often a partition was examined for a request or a response.
   [[nodiscard]] std::uint64_t looks() const { return looks_; }
 
+  // For a LeaderConnection. exchange() takes the loop's part of a response, and returns its part of
+  // the next request.
+  rt::Task<RequestPart> exchange(ResponsePart part);
+  // These two may be called on any loop.
+  [[nodiscard]] bool has_shared_changes() const { return shared_changes_; }
+  [[nodiscard]] std::size_t size() const { return size_.load(std::memory_order_relaxed); }
+
  private:
   struct Followed {
     Partition* partition = nullptr;
     std::uint64_t serial = 0;  // Differs after each add() of the partition.
     bool ready = false;        // The partition may be fetched.
     bool in_session = false;
+    bool syncing = false;       // acknowledge() is running.
     bool moving_start = false;  // follow_log_start() is running.
     bool claims = false;        // Its fetches carry a summary of its log (replica/log_claim.h).
     // Its fetches say where its file ends (aligned_records.h).
@@ -60,24 +73,26 @@ class ReplicaFetcher {
   };
   using PartitionData = wire::FetchResponse::PartitionData;
 
-  // replica_fetcher.cc: the connection and the session.
-  rt::Task<> run();
-  rt::Task<bool> connect();
-  rt::Task<bool> fetch_once();
-  rt::Task<> pause(base::Duration time);
-  rt::Task<> end_long_poll();
-  [[nodiscard]] wire::FetchRequest empty_request() const;
-  [[nodiscard]] wire::FetchRequest next_request();
-  void note_role(const wire::FetchResponse& response);
-  void reset_session();
-  void report_connection(std::string_view error);
+  // replica_fetcher.cc: the way to the connection, and the session.
+  void tell_connection();
+  rt::Task<> send_state();
+  rt::Task<std::optional<wire::ListOffsetsResponse>> list_offsets(wire::ListOffsetsRequest request);
+  [[nodiscard]] RequestPart next_request(std::int32_t partition_bytes_max);
+  void describe(const Followed& followed, std::int32_t bytes_max,
+                wire::FetchRequest::FetchPartition& asked);
+  void begin_session(std::uint64_t session);
   [[nodiscard]] Followed* find(const Ticket& ticket);
   [[nodiscard]] static Ticket ticket_of(const Followed& followed);
   void changed(const base::TopicIdPartition& id);
+  // The partition returns through make_ready().
   void leave_session(Followed& followed);
+  // The partition returns with its next change.
+  void forget(Followed& followed);
 
   // replica_fetcher_partitions.cc: what a response means for a partition.
-  rt::Task<> take_response(wire::FetchResponse response);
+  rt::Task<> take_response(base::ReusedVector<ResponsePart::Item> items, replica::FetchLoad* load);
+  // Lets the next request name the partition, once its log is durable.
+  rt::Task<> acknowledge(Ticket ticket);
   // Returns true when records were appended.
   bool take_partition(Followed& followed, const PartitionData& data);
   bool append(Followed& followed, const base::ByteChain& records);
@@ -98,6 +113,8 @@ class ReplicaFetcher {
 
   ReplicaManager* replicas_;
   base::BrokerId leader_;
+  ReplicaFetchers* home_;  // of the shared connection, on another loop
+  replica::FetchSharing sharing_;
   std::map<base::TopicIdPartition, Followed> followed_;
   std::uint64_t serial_ = 0;
   std::uint64_t looks_ = 0;
@@ -108,31 +125,20 @@ class ReplicaFetcher {
   // The partitions that lack disk space. The leader is informed when that ends.
   std::set<base::TopicIdPartition> without_space_;
   std::size_t in_session_ = 0;
-  std::int32_t session_id_ = 0;
-  std::int32_t session_epoch_ = 0;
-  base::BrokerEpoch broker_epoch_{-1};
-  std::unique_ptr<PeerChannel> peer_;
-  std::shared_ptr<client::Channel> channel_;  // The connection of `peer_` that has the session.
-  // The leader may be holding a fetch until records come, and nothing has asked it to respond.
-  bool polling_ = false;
-  rt::Signal paused_;
+  std::uint64_t session_ = 0;  // ResponsePart::session, or 0 after a change of the connection
+  std::size_t syncing_ = 0;    // running calls of acknowledge()
+  bool exchanging_ = false;
+  bool will_tell_ = false;  // send_state() is about to run.
+  bool known_to_shared_ = false;
+  // The shared connection must not send a request without a call of exchange(). A message would not
+  // do: the next response could overtake it.
+  std::atomic<bool> shared_changes_ = false;
+  std::atomic<std::size_t> size_ = 0;  // of followed_
+  rt::Signal synced_;
   rt::Semaphore comparing_;
-  PacedLog connection_log_;
   PacedLog partition_log_;
+  std::unique_ptr<LeaderConnection> own_;
   rt::Scope scope_;  // last: its frames use the members above
-};
-
-// The fetchers of one loop, one for each broker that has led a partition of it.
-class ReplicaFetchers {
- public:
-  explicit ReplicaFetchers(ReplicaManager& replicas) : replicas_(&replicas) {}
-
-  [[nodiscard]] ReplicaFetcher& of_leader(base::BrokerId leader);
-  rt::Task<> stop();
-
- private:
-  ReplicaManager* replicas_;
-  std::map<base::BrokerId, std::unique_ptr<ReplicaFetcher>> fetchers_;
 };
 
 }  // namespace moldau::broker

@@ -107,37 +107,66 @@ bool follows_compaction(ReplicaManager& replicas, Partition& partition,
 
 }  // namespace
 
-rt::Task<> ReplicaFetcher::take_response(wire::FetchResponse response) {
+rt::Task<> ReplicaFetcher::take_response(base::ReusedVector<ResponsePart::Item> items,
+                                         replica::FetchLoad* load) {
+  rt::Loop& loop = replicas_->loop();
   storage::LogStore& store = replicas_->log_store();
   base::ReusedVector<Ticket> appended;
-  for (const auto& topic : response.responses) {
-    looks_ += topic.partitions.size();
-    for (const PartitionData& data : topic.partitions) {
-      while (data.records && !data.records->empty() && !store.has_room()) {
-        co_await store.room(scope_.token());
-        if (scope_.stop_requested()) co_return;
-      }
-      // What left the session since the request is of a log that may have changed.
-      const auto found = followed_.find({topic.topic_id, data.partition_index});
-      if (found == followed_.end() || !found->second.in_session) continue;
-      if (take_partition(found->second, data)) appended.push_back(ticket_of(found->second));
+  looks_ += items.size();
+  for (const auto& [topic_id, data] : items) {
+    if (data.records && !data.records->empty() && !store.has_room()) {
+      load->lacks_room = true;
+      // Other loops must not wait for this one, which gets the rest over a connection of its own.
+      if (sharing_.shares()) break;
+      co_await store.room(scope_.token());
+      if (scope_.stop_requested()) co_return;
     }
+    // What left the session since the request is of a log that may have changed.
+    const auto found = followed_.find({topic_id, data.partition_index});
+    if (found == followed_.end() || !found->second.in_session || found->second.syncing) continue;
+    Followed& followed = found->second;
+    const Ticket ticket = ticket_of(followed);
+    if (!take_partition(followed, data)) continue;
+    if (followed.partition->log()->end_offset() < data.high_watermark) load->catches_up = true;
+    followed.syncing = true;
+    ++syncing_;
+    scope_.spawn(acknowledge(ticket));
+    appended.push_back(ticket);
   }
-  response = {};
+  items.clear();
+  const base::Instant slow_at = loop.now() + replica::kSharedSyncWaitMax;
+  const base::Instant deadline = sharing_.shares() ? slow_at : base::kNever;
   for (const Ticket& ticket : appended) {
     Followed* followed = find(ticket);
-    if (followed == nullptr) continue;
+    while (followed != nullptr && followed->syncing && loop.now() < deadline) {
+      co_await synced_.wait(deadline);
+      followed = find(ticket);
+    }
+    if (followed == nullptr || !followed->syncing) continue;
+    // In the session it would get the same records again.
+    loop.mark("shared fetch leaves a slow sync behind");
+    forget(*followed);
+  }
+  load->syncs_slowly = loop.now() >= slow_at;
+}
+
+rt::Task<> ReplicaFetcher::acknowledge(Ticket ticket) {
+  storage::Result<void> durable;
+  if (const Followed* followed = find(ticket)) {
     const Partition::Use use(*followed->partition);
     storage::Log& log = *followed->partition->log();
     const bool at_once = base::planted(base::PlantedBug::kFollowerFetchesUnsynced);
-    const auto durable = co_await log.wait_durable(at_once ? log.durable_end() : log.end_offset());
-    followed = find(ticket);
-    if (followed == nullptr) continue;
-    if (!durable) {
-      retry_later(*followed, durable.error().message);
-    } else if (followed->ready) {
-      changed(ticket.id);
-    }
+    durable = co_await log.wait_durable(at_once ? log.durable_end() : log.end_offset());
+  }
+  --syncing_;
+  synced_.notify_all();
+  Followed* followed = find(ticket);
+  if (followed == nullptr) co_return;
+  followed->syncing = false;
+  if (!durable) {
+    retry_later(*followed, durable.error().message);
+  } else if (followed->ready) {
+    changed(ticket.id);
   }
 }
 
@@ -337,8 +366,7 @@ rt::Task<> ReplicaFetcher::truncate(Ticket ticket, Truncation truncation,
 rt::Task<std::optional<base::Offset>> ReplicaFetcher::ask_offset(Ticket ticket,
                                                                  base::Timestamp which) {
   const Followed* followed = find(ticket);
-  const std::shared_ptr<client::Channel> channel = channel_;
-  if (followed == nullptr || channel == nullptr || channel->closed()) co_return std::nullopt;
+  if (followed == nullptr) co_return std::nullopt;
   wire::ListOffsetsRequest request;
   request.replica_id = replicas_->node_id();
   auto& topic = request.topics.emplace_back();
@@ -347,7 +375,7 @@ rt::Task<std::optional<base::Offset>> ReplicaFetcher::ask_offset(Ticket ticket,
   asked.partition_index = ticket.id.partition;
   asked.current_leader_epoch = followed->partition->replica()->leader_epoch();
   asked.timestamp = which;
-  const auto response = co_await channel->call<wire::ListOffsetsResponse>(std::move(request));
+  const auto response = co_await list_offsets(std::move(request));
   if (!response || response->topics.empty() || response->topics.front().partitions.empty()) {
     co_return std::nullopt;
   }

@@ -22,7 +22,7 @@
 #include "replication/quiet_partitions.h"
 #include "replication/read_policy.h"
 #include "replication/remote_log.h"
-#include "replication/replica_fetcher.h"
+#include "replication/replica_fetchers.h"
 #include "replication/replication_services.h"
 #include "rt/loop.h"
 #include "rt/scope.h"

@@ -1,0 +1,61 @@
+// FetchSharing decides over which connection one loop of a follower fetches from one leader. Loops
+// share a connection, so that one fetch serves them all. A loop that would hold the others up, or
+// has the work to pay for fetches of its own, takes a connection of its own while that lasts. Pure.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+
+#include "base/time.h"
+
+namespace moldau::replica {
+
+// How long a shared fetch waits for the sync of a partition. Then it continues without that one.
+inline constexpr base::Duration kSharedSyncWaitMax = std::chrono::milliseconds(50);
+// The records of one loop, and of all loops, beside which the fetch itself costs little.
+inline constexpr std::size_t kHeavyLoopBytes = std::size_t{128} << 10;
+inline constexpr std::size_t kHeavyResponseBytes = std::size_t{1} << 20;
+// A loop leaves after so many heavy responses, and returns after so long without one.
+inline constexpr std::uint32_t kHeavyResponsesToLeave = 3;
+inline constexpr base::Duration kLightTimeToReturn = std::chrono::seconds(5);
+
+// What a response meant for one loop.
+struct FetchLoad {
+  std::size_t bytes = 0;
+  // Of the whole response, if no other loop has more of it. So one loop leaves at a time.
+  std::size_t response_bytes = 0;
+  // What the request allowed. Under a memory limit that is less than kHeavyResponseBytes needs.
+  std::size_t response_bytes_max = SIZE_MAX;
+  // A replica still lacks committed records, which the leader may have to read from its disk.
+  bool catches_up = false;
+  bool syncs_slowly = false;  // It took kSharedSyncWaitMax.
+  bool lacks_room = false;    // The loop has too many bytes that are not durable.
+};
+
+class FetchSharing {
+ public:
+  enum class Place : std::uint8_t {
+    kShared,
+    // The shared session forgets the loop's partitions first. A leader that met them in a second
+    // session of this follower would end the first one, for all loops.
+    kLeaving,
+    kOwn,
+  };
+
+  explicit FetchSharing(std::size_t loops)
+      : alone_(loops == 1), place_(alone_ ? Place::kOwn : Place::kShared) {}
+
+  // Call it between two fetches of the loop's present connection.
+  void step(const FetchLoad& load, base::Instant now);
+  [[nodiscard]] Place place() const { return place_; }
+  [[nodiscard]] bool shares() const { return place_ != Place::kOwn; }
+
+ private:
+  bool alone_;
+  Place place_;
+  std::uint32_t heavy_responses_ = 0;
+  base::Instant heavy_at_;
+};
+
+}  // namespace moldau::replica
