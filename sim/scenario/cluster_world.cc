@@ -34,6 +34,8 @@ TrialOptions cluster_trial(const ClusterShape& shape, base::Rng& rng) {
   // A follower that comes back needs many fetches, or one.
   set("replica.fetch.max.bytes", one_of(rng, {2'000, 1'048'576}));
   if (shape.light_load && rng.chance(2, 3)) set("replica.fetch.max.bytes", 1'000);
+  // Small responses are full, so loops leave their shared connection and return to it.
+  if (rng.chance(1, 3)) set("replica.fetch.response.max.bytes", 4'000);
   if (shape.replica_lag_ms > 0) set("replica.lag.time.max.ms", shape.replica_lag_ms);
   if (shape.table) {
     set("log.cleaner.backoff.ms", 300);

@@ -97,7 +97,7 @@ constexpr std::array<std::string_view, 17> kDamageMarks = {
     "damaged: segment",
 };
 
-constexpr std::array<std::string_view, 14> kClusterMarks = {
+constexpr std::array<std::string_view, 17> kClusterMarks = {
     "controller moved",
     "leader moved",
     "leader alone in the ISR",
@@ -112,6 +112,9 @@ constexpr std::array<std::string_view, 14> kClusterMarks = {
     "read directly",
     "segment write deferred",
     "balancing began a move",
+    "loop takes its own connection",
+    "loop shares again",
+    "shared fetch leaves a slow sync behind",
 };
 
 constexpr std::array<std::string_view, 2> kVoterMarks = {"voter removed", "disk emptied"};
