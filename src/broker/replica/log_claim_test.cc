@@ -105,9 +105,7 @@ TEST(LogClaim, TheLongerLogLeadsWhenThatCostsNothingCommitted) {
        {.leader_inherited = true, .follower_eligible = true},
        false},
       {"lost", {.follower_lost = true}, false},
-      {"lost with committed records",
-       {.follower_committed = true, .follower_lost = true},
-       true},
+      {"lost with committed records", {.follower_committed = true, .follower_lost = true}, true},
       {"away during a rewind", {.follower_committed = true, .cut_on_purpose = true}, false},
       {"in sync after a rewind", {.follower_eligible = true, .cut_on_purpose = true}, true},
   };
