@@ -357,7 +357,7 @@ int start(const StartOptions& options) {
   runtime_options.cores =
       options.cores != 0 ? options.cores : static_cast<std::size_t>(loaded->config.cores);
   runtime_options.disk = kDisks.at(options.disk);
-  runtime_options.visits = true;
+  runtime_options.threads_follow_load = true;
   runtime_options.idle_poll = kIdlePolls.at(loaded->config.idle_poll);
   runtime_options.log_format =
       loaded->config.json_log ? io::LogFormat::kJson : io::LogFormat::kText;

@@ -13,6 +13,8 @@
 #include "io/internal/event_loop.h"
 #include "io/internal/heap.h"
 #include "io/internal/idle_polling.h"
+#include "io/internal/load_watcher.h"
+#include "io/internal/loop_thread.h"
 #include "io/internal/memory_trimmer.h"
 #include "io/internal/ring.h"
 #include "io/internal/shared.h"
@@ -29,13 +31,14 @@ class LoopRuntime final : public Runtime {
  public:
   LoopRuntime(const RuntimeOptions& options, std::size_t cores, DiskBackend backend)
       : shared_(options, cores, backend) {
+    for (std::size_t i = 0; i < cores; ++i) crew_.threads.emplace_back(i, cores, crew_);
     for (std::size_t i = 0; i < cores; ++i) {
       std::uint64_t seed = 0;
       EventLoop::random_bytes(std::as_writable_bytes(std::span(&seed, 1)));
-      loops_.push_back(std::make_unique<EventLoop>(i, shared_, seed));
-      faces_.push_back(loops_.back().get());
+      crew_.loops.push_back(std::make_unique<EventLoop>(i, shared_, crew_, seed));
+      faces_.push_back(crew_.loops.back().get());
     }
-    signals_.emplace(*loops_.front());
+    signals_.emplace(*crew_.loops.front());
     trimmer_.emplace(shared_, faces_);
     const bool may_poll = options.idle_poll != IdlePoll::kNever;
     idle_polling_.emplace(options.idle_poll, may_poll ? this_machine() : Machine{}, faces_,
@@ -47,7 +50,7 @@ class LoopRuntime final : public Runtime {
 
   [[nodiscard]] rt::IoResult<void> open() {
     TRY(shared_.start());
-    for (const auto& loop : loops_) TRY(loop->open());
+    for (LoopThread& thread : crew_.threads) TRY(thread.open());
     if (shared_.options.handle_signals) TRY(signals_->open());
     return {};
   }
@@ -62,15 +65,17 @@ class LoopRuntime final : public Runtime {
 
  private:
   [[nodiscard]] bool start_threads();
+  [[nodiscard]] bool start_load_watcher();
   [[nodiscard]] rt::Task<int> with_timers(rt::Task<int> main);
 
   Shared shared_;
-  std::vector<std::unique_ptr<EventLoop>> loops_;
+  Crew crew_;
+  LoadWatcher watcher_{crew_};
   std::vector<rt::Loop*> faces_;
   std::optional<Signals> signals_;
   std::optional<MemoryTrimmer> trimmer_;
   std::optional<IdlePolling> idle_polling_;
-  std::vector<pthread_t> threads_;  // of all loops but the first
+  std::vector<pthread_t> threads_;  // all but the caller's
   bool ran_ = false;
 };
 
@@ -104,17 +109,19 @@ rt::Task<int> LoopRuntime::with_timers(rt::Task<int> main) {
   co_return code;
 }
 
-void* enter_loop(void* loop) {
-  static_cast<EventLoop*>(loop)->run();
+template <class Runner>
+void* enter_run(void* runner) {
+  static_cast<Runner*>(runner)->run();
   return nullptr;
 }
 
+// A thread that has no loop only sleeps. It starts now, so that it cannot be refused under load.
 bool LoopRuntime::start_threads() {
-  for (std::size_t i = 1; i < loops_.size(); ++i) {
+  for (std::size_t i = 1; i < crew_.threads.size(); ++i) {
     const auto started = start_thread_named("io-loop-" + std::to_string(i), kLoopStackBytes,
-                                            enter_loop, loops_[i].get());
+                                            enter_run<LoopThread>, &crew_.threads[i]);
     if (!started) {
-      LOG_ERROR(loops_.front()->log(), "io",
+      LOG_ERROR(faces_.front()->log(), "io",
                 "cannot start the thread of loop {loop} ({error}): try --cores {cores}", i,
                 started.error().to_string(), i);
       return false;
@@ -124,22 +131,43 @@ bool LoopRuntime::start_threads() {
   return true;
 }
 
+bool LoopRuntime::start_load_watcher() {
+  if (!shared_.options.threads_follow_load || crew_.loops.size() == 1) return false;
+  const auto started =
+      start_thread_named("io-load", kPoolStackBytes, enter_run<LoadWatcher>, &watcher_);
+  if (!started) {
+    LOG_WARN(faces_.front()->log(), "io",
+             "cannot start the thread that follows the load ({error}), so each loop keeps a thread "
+             "of its own: raise the limit on processes (ulimit -u, pids.max) or on memory",
+             started.error().to_string());
+    return false;
+  }
+  threads_.push_back(*started);
+  return true;
+}
+
 int LoopRuntime::run(rt::Task<int> main) {
   ASSERT(!std::exchange(ran_, true));
   constexpr int kNotStarted = 1;
   int code = kNotStarted;
-  const MainRun whole = run_main(with_timers(std::move(main)), *loops_.front(), code);
+  EventLoop& first = *crew_.loops.front();
+  const MainRun whole = run_main(with_timers(std::move(main)), first, code);
   rt::ResumeJob start;
   start.waiter = whole.handle;
   if (start_threads()) {
-    loops_.front()->post(start);
-    loops_.front()->run();
+    first.post(start);
+    const bool watched = start_load_watcher();
+    // The hand-over also gives each loop its first turn.
+    for (const auto& loop : crew_.loops) loop->hand_over(watched ? 0 : loop->index());
+  } else {
+    first.stop();
   }
-  for (const auto& loop : loops_) loop->stop();
+  crew_.threads.front().run();
+  watcher_.stop();
   for (const pthread_t thread : threads_) ::pthread_join(thread, nullptr);
   // The frame may own what other loops left to loop 0's end.
   whole.handle.destroy();
-  for (const auto& loop : loops_) loop->drain();
+  for (const auto& loop : crew_.loops) loop->drain();
   signals_->close();
   return code;
 }

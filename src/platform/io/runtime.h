@@ -1,13 +1,13 @@
-// Runtime is the real world behind the seam of rt/: one event loop and one thread a core, epoll for
+// Runtime is the real world behind the seam of rt/: one event loop a core, epoll for
 // sockets, io_uring or a worker pool for the disk, a worker pool for CPU work, a log sink, signals.
 //
 //   auto runtime = io::Runtime::create({.cores = 0});
 //   if (!runtime) ...
 //   return (*runtime)->run(serve(**runtime));   // Task<int> on loop 0; its value is the exit code
 //
-// The thread that calls run() becomes loop 0; the others start with run() and have ended when it
-// returns. The main task joins whatever it started: when it returns nothing may be in flight.
-// A process has at most one Runtime with handle_signals.
+// The thread that calls run() begins with loop 0; the others start with run() and have ended when
+// it returns. The main task joins whatever it started: when it returns nothing may be in flight. A
+// process has at most one Runtime with handle_signals.
 #pragma once
 
 #include <cstddef>
@@ -49,9 +49,9 @@ struct RuntimeOptions {
   DiskBackend disk = DiskBackend::kAuto;
   std::size_t disk_threads_max =
       16;  // threads that sync, and as many for the rare calls; all but one started on need
-  // Other threads may run a sleeping loop (internal/visitor.h). Not for commands whose loops block
-  // on a terminal or start programs.
-  bool visits = false;
+  // One thread runs several loops while they are light together (internal/thread_plan.h). Without
+  // this each loop has its own, as commands need whose loops block on a terminal or start programs.
+  bool threads_follow_load = false;
   IdlePoll idle_poll = IdlePoll::kNever;
   base::LogLevel log_level = base::LogLevel::kInfo;
   LogFormat log_format = LogFormat::kText;

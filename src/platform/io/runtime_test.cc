@@ -43,7 +43,7 @@ TEST(Runtime, ReturnsWhatTheMainTaskReturns) {
   EXPECT_EQ(make_runtime(3)->run(answer()), 42);
 }
 
-// Without visits, so a job may spin until another loop has done something.
+// So a job may spin until another loop has done something.
 void run_on_own_threads(std::size_t cores, rt::Task<> (*body)(Runtime&)) {
   const auto runtime = Runtime::create({.cores = cores, .log_level = base::LogLevel::kWarn});
   ASSERT_TRUE(runtime);

@@ -1,19 +1,16 @@
 #include "io/internal/event_loop.h"
 
-#include <algorithm>
 #include <cerrno>
-#include <sys/prctl.h>
 #include <sys/random.h>
 #include <utility>
 
 #include "base/assert.h"
 #include "io/internal/clock.h"
-#include "io/internal/heap.h"
 #include "io/internal/loop_disk.h"
 #include "io/internal/loop_net.h"
+#include "io/internal/loop_thread.h"
 #include "io/internal/loop_work.h"
 #include "io/internal/shared.h"
-#include "io/internal/visitor.h"
 
 namespace moldau::io::internal {
 
@@ -21,82 +18,97 @@ namespace {
 
 thread_local EventLoop* current_loop = nullptr;
 
-// A kept block holds its whole span of the heap resident, which counts in a container.
-std::size_t pool_bytes_max() {
-  constexpr std::size_t kPartOfLimit = 4096;
-  const std::size_t most = base::BlockPool::kKeptBytesMax;
-  return heap_limit() == 0 ? most : std::min(most, heap_limit() / kPartOfLimit);
-}
-
 }  // namespace
 
-EventLoop::EventLoop(std::size_t index, Shared& shared, std::uint64_t seed)
+EventLoop::EventLoop(std::size_t index, Shared& shared, Crew& crew, std::uint64_t seed)
     : index_(index),
       shared_(&shared),
+      crew_(&crew),
+      poller_(index, crew.threads.front().epoll()),
       rng_(seed),
       log_(shared.log, shared.options.log_level),
       net_(std::make_unique<LoopNet>(*this)),
       disk_(std::make_unique<LoopDisk>(*this)),
-      work_(std::make_unique<LoopWork>(*this)) {}
+      work_(std::make_unique<LoopWork>(*this)),
+      started_(monotonic_now()),
+      last_turn_end_(started_) {
+  load_.start(started_);
+}
 
 EventLoop::~EventLoop() = default;
 
-rt::IoResult<void> EventLoop::open() {
-  started_ = monotonic_now();
-  load_.start(started_);
-  busy_.start(started_);
-  return poller_.open();
-}
+void EventLoop::call_thread() { crew_->threads[seat_.thread()].call(index_); }
 
-EventLoop* EventLoop::switch_to(EventLoop* loop) {
-  base::BlockPool::use(loop == nullptr ? nullptr : &loop->blocks_);
-  return std::exchange(current_loop, loop);
-}
-
-void EventLoop::run() {
-  ASSERT(current_loop == nullptr);
-  switch_to(this);
-  // Timers may be late by this much; the kernel's default is 50 us.
-  constexpr unsigned long kTimerSlackNs = 1000;
-  ::prctl(PR_SET_TIMERSLACK, kTimerSlackNs);
-  const std::lock_guard running(running_);
-  disk_->open();
-  while (!finished()) turn();
-  disk_->close();
-  switch_to(nullptr);
+bool EventLoop::hand_over(std::size_t thread) {
+  if (!seat_.hand_over(thread)) return false;
+  crew_->threads[thread].call(index_);
+  return true;
 }
 
 void EventLoop::stop() {
-  stopping_.store(true, std::memory_order_release);
-  poller_.wake();
+  stopping_.store(true);
+  call_thread();
 }
 
 void EventLoop::drain() {
-  EventLoop* const before = switch_to(this);
+  EventLoop* const before = std::exchange(current_loop, this);
   do {
-    run_posted();
+    run_posted(base::kNever);
   } while (!ready_.empty());
-  switch_to(before);
+  current_loop = before;
 }
 
 bool EventLoop::finished() const {
-  return stopping_.load(std::memory_order_acquire) && ready_.empty() && disk_->idle() &&
-         work_->idle();
+  return stopping_.load() && ready_.empty() && disk_->idle() && work_->idle();
 }
 
-void EventLoop::turn() {
+EventLoop::Turn EventLoop::turn(base::Instant began, const Epoll* moves_to,
+                                std::span<const epoll_event> events) {
+  ASSERT(current_loop == nullptr);
+  current_loop = this;
+  busy_.start(began);
+  now_known_ = false;
+  if (moves_to != nullptr) move_watches(*moves_to);
+  if (turns_.value() == 0) disk_->open();
   turns_.add();
-  blocks_.set_limit(pool_bytes_max());  // The heap gets its limit after the loops are made.
-  posts_received_.add(inbox_.drain(ready_));
-  if (!timers_.empty()) run_timers();
-  if (load_.permille(now_) > kVisitingLoadMax) {
-    run_posted();
+  posts_received_.add(inbox_.drain(ready_));  // That takes the mark away.
+  poller_.dispatch(events);
+  run_timers(began);
+  run_posted(began + kTurnTimeMax);
+
+  Turn turn{.first_timer = timers_.next(), .was_last = finished()};
+  if (turn.was_last) {
+    disk_->close();
+    disarm(watch_again_);
+  } else if (ready_.empty() && inbox_.prepare_sleep()) {
+    queue_depth_.set(0);
+    sleeps_.add();
   } else {
-    Visitor visitor;
-    run_posted();
-    while (ready_.empty() && visitor.visit()) run_posted();
+    turn.has_jobs = true;
   }
-  poll();
+  turn.end = monotonic_now();
+  busy_.stop(turn.end);
+  load_.slept(began - std::exchange(last_turn_end_, turn.end), turn.end);
+  current_loop = nullptr;
+  return turn;
+}
+
+EventLoop::WatchAgain::WatchAgain(EventLoop& owner)
+    : rt::Timer([](rt::Job& job) {
+        auto& self = static_cast<WatchAgain&>(job);
+        if (self.loop->poller_.register_missing()) return;
+        self.loop->arm(self, self.loop->now() + kWatchAgainAfter);
+      }),
+      loop(&owner) {}
+
+void EventLoop::move_watches(const Epoll& to) {
+  const auto moved = poller_.move_to(to);
+  if (moved || watch_again_.armed()) return;
+  LOG_WARN(log_, "io",
+           "the kernel refuses to watch some sockets of loop {loop} ({error}), so they wait until "
+           "it does: raise fs.epoll.max_user_watches, or the limit on memory",
+           index_, moved.error().to_string());
+  arm(watch_again_, now() + kWatchAgainAfter);
 }
 
 void EventLoop::run_posted(base::Instant until) {
@@ -107,35 +119,14 @@ void EventLoop::run_posted(base::Instant until) {
   work_->flush();
 }
 
-void EventLoop::visit() {
-  if (!inbox_.has_jobs()) return;  // The loop has woken for another reason, and taken them.
-  std::unique_lock running(running_, std::try_to_lock);
-  bool sleeps_on = running.owns_lock() && asleep_.load(std::memory_order_relaxed);
-  if (sleeps_on) {
-    EventLoop* const before = switch_to(this);
-    const base::Instant began = monotonic_now();
-    busy_.start(began);
-    visited_ = true;
-    run_posted(began + Visitor::kPatience);
-    visited_ = false;
-    switch_to(before);
-    busy_.stop(monotonic_now());
-    queue_depth_.set(ready_.size());
-    sleeps_on = ready_.empty() && timers_.next() >= wake_at_ &&
-                !stopping_.load(std::memory_order_acquire) && inbox_.prepare_sleep();
-  }
-  if (running.owns_lock()) running.unlock();
-  if (!sleeps_on) poller_.wake();
-}
-
-void EventLoop::run_timers() {
-  const base::Instant due_at = monotonic_now();
+void EventLoop::run_timers(base::Instant due_at) {
   // A timer that is armed again for the same instant waits for the next turn.
   for (std::size_t left = timers_.size(); left > 0; --left) {
     rt::Timer* timer = timers_.pop_due(due_at);
     if (timer == nullptr) return;
     jobs_.add();
-    run_one(*timer);
+    now_known_ = false;
+    timer->run(*timer);
   }
 }
 
@@ -143,46 +134,14 @@ void EventLoop::run_jobs(base::Instant until) {
   queue_depth_.set(ready_.size());
   queue_depth_max_.raise(ready_.size());
   std::size_t count = 0;
-  while (count < kJobsPerTurn) {
-    rt::Job* job = ready_.pop();
-    if (job == nullptr) break;
+  now_known_ = false;
+  while (rt::Job* job = ready_.pop()) {
     job->queue = nullptr;
-    run_one(*job);
-    ++count;
-    if (ready_.empty()) break;
-    Visitor::wake_if_late();
-    if (until != base::kNever && monotonic_now() >= until) break;
+    job->run(*job);
+    now_known_ = false;
+    if (++count == kJobsPerTurn || ready_.empty() || now() >= until) break;
   }
   jobs_.add(count);
-}
-
-void EventLoop::poll() {
-  // The wake of stop() may have come with jobs, and so be used up.
-  if (!ready_.empty() || finished() || !inbox_.prepare_sleep()) {
-    poller_.wait(base::Duration::zero());
-    poller_.dispatch();
-    if (turns_.value() % kTurnsPerReport == 0) load_.slept(base::Duration::zero(), monotonic_now());
-    return;
-  }
-  queue_depth_.set(0);
-  const base::Instant asleep = monotonic_now();
-  const base::Duration busy_before = busy_.read(asleep);
-  busy_.stop(asleep);
-  asleep_.store(true, std::memory_order_relaxed);
-  wake_at_ = std::min(timers_.next(), asleep + std::chrono::hours(1));
-  const base::Duration timeout = wake_at_ - asleep;
-  sleeps_.add();
-  running_.unlock();
-  poller_.wait(timeout);
-  // Before the lock, so that visitors cannot keep this thread out by turns.
-  asleep_.store(false, std::memory_order_relaxed);
-  running_.lock();
-  const base::Instant awake = monotonic_now();
-  const base::Duration visited = busy_.read(awake) - busy_before;
-  busy_.start(awake);
-  load_.slept(awake - asleep - visited, awake);
-  posts_received_.add(inbox_.drain(ready_));  // That takes the mark away.
-  poller_.dispatch();
 }
 
 void EventLoop::post(rt::Job& job) {
@@ -191,7 +150,7 @@ void EventLoop::post(rt::Job& job) {
   if (current_loop == this) {
     ready_.push(job);
   } else if (inbox_.push(job)) {
-    if (!shared_->options.visits || !Visitor::owe(*this)) poller_.wake();
+    call_thread();
   }
 }
 

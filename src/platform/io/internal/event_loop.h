@@ -1,23 +1,22 @@
-// EventLoop is rt::Loop on Linux. A turn takes in what other threads posted, fires due timers, runs
-// jobs up to a limit, hands disk and CPU work gathered in the turn to their threads, and then asks
-// the kernel which sockets are ready: without waiting when jobs are left, else until something
-// happens. Everything but post() and stats() belongs to the thread in run(), or, while that sleeps,
-// to one visitor (visitor.h).
+// EventLoop is rt::Loop on Linux. A turn takes in what other threads posted and which sockets are
+// ready, fires due timers, runs jobs up to a limit, and hands the disk and CPU work gathered in the
+// turn to their threads. A LoopThread gives the turns. Everything but post() and stats() belongs to
+// the thread that has taken the loop's seat.
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <memory>
-#include <mutex>
 #include <span>
 #include <string_view>
 
-#include "base/block_pool.h"
 #include "io/internal/busy_clock.h"
 #include "io/internal/counter.h"
 #include "io/internal/inbox.h"
 #include "io/internal/load.h"
 #include "io/internal/poller.h"
+#include "io/internal/seat.h"
 #include "io/internal/timer_heap.h"
 #include "rt/disk.h"
 #include "rt/io_error.h"
@@ -28,24 +27,34 @@ namespace moldau::io::internal {
 class LoopNet;
 class LoopDisk;
 class LoopWork;
+struct Crew;
 struct Shared;
 
 class EventLoop final : public rt::Loop {
  public:
-  EventLoop(std::size_t index, Shared& shared, std::uint64_t seed);
+  struct Turn {
+    base::Instant end;
+    base::Instant first_timer = base::kNever;
+    bool has_jobs = false;  // If not, the next poster calls the loop's thread.
+    bool was_last = false;
+  };
+
+  // The loop begins on the crew's first thread.
+  EventLoop(std::size_t index, Shared& shared, Crew& crew, std::uint64_t seed);
   ~EventLoop() override;
 
-  // Takes the descriptors. Before run().
-  [[nodiscard]] rt::IoResult<void> open();
-  // Makes the calling thread this loop until stop() was called and nothing is left to do.
-  void run();
-  // Any thread.
-  void stop();
-  // Runs what was posted after run() had returned; any thread once the loop's own has ended.
+  // `moves_to` is the thread's Epoll in the first turn after a hand-over, and else null.
+  [[nodiscard]] Turn turn(base::Instant began, const Epoll* moves_to,
+                          std::span<const epoll_event> events);
+  // Runs what was posted after the last turn; any thread once those of the loops have ended.
   void drain();
-  // For Visitor: runs what was posted, and wakes the loop's own thread for whatever is left.
-  void visit();
-  [[nodiscard]] bool is_visited() const { return visited_; }
+
+  // These four from any thread. After stop() the loop has turns until nothing is left to do.
+  void stop();
+  [[nodiscard]] Seat& seat() { return seat_; }
+  // False during a turn.
+  bool hand_over(std::size_t thread);
+  [[nodiscard]] base::Duration busy(base::Instant now) const { return busy_.read(now); }
 
   [[nodiscard]] std::size_t index() const override { return index_; }
   void post(rt::Job& job) override;
@@ -92,33 +101,28 @@ class EventLoop final : public rt::Loop {
  private:
   static constexpr std::size_t kJobsPerTurn = 256;
   static constexpr std::size_t kInlinePerTurn = 64;
-  // A loop that never sleeps tells so this often.
-  static constexpr std::size_t kTurnsPerReport = 16;
+  // Then it begins no further job, because other loops may wait for the thread.
+  static constexpr base::Duration kTurnTimeMax = std::chrono::milliseconds(1);
+  static constexpr base::Duration kWatchAgainAfter = std::chrono::milliseconds(10);
 
-  // In thousandths. A busier loop needs its thread for itself.
-  static constexpr std::uint64_t kVisitingLoadMax = 700;
+  struct WatchAgain : rt::Timer {
+    explicit WatchAgain(EventLoop& owner);
+    EventLoop* loop;
+  };
 
-  // Makes the calling thread run that loop, or none. Returns the one that it ran before.
-  static EventLoop* switch_to(EventLoop* loop);
-  void turn();
-  void run_posted(base::Instant until = base::kNever);
-  void run_timers();
+  void call_thread();
+  void move_watches(const Epoll& to);
+  void run_posted(base::Instant until);
+  void run_timers(base::Instant due_at);
   void run_jobs(base::Instant until);
-  void poll();
   [[nodiscard]] bool finished() const;
-  void run_one(rt::Job& job) {
-    now_known_ = false;
-    job.run(job);
-  }
 
   const std::size_t index_;
   Shared* const shared_;
+  Crew* const crew_;
 
-  std::mutex running_;  // the own thread holds it unless it sleeps
-  base::Instant wake_at_;
-  std::atomic<bool> asleep_{false};
-  bool visited_ = false;
   Poller poller_;
+  WatchAgain watch_again_{*this};
   JobQueue ready_;
   TimerHeap timers_;
   std::size_t inline_left_ = kInlinePerTurn;
@@ -140,9 +144,10 @@ class EventLoop final : public rt::Loop {
   Counter queue_depth_max_;
   BusyClock busy_;
   base::Instant started_;
-  base::BlockPool blocks_;
+  base::Instant last_turn_end_;
 
   alignas(64) Inbox inbox_;  // written by other threads: kept off the loop's own cache lines
+  Seat seat_;
   std::atomic<bool> stopping_{false};
 };
 

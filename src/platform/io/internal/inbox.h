@@ -53,20 +53,15 @@ class Inbox {
  public:
   Inbox() : asleep_([](rt::Job&) {}) {}
 
-  // Any thread. True when the loop sleeps and this caller must wake it.
+  // Any thread. True when the loop sleeps and this caller must wake it. The caller then sees on
+  // which thread the loop has left its mark.
   [[nodiscard]] bool push(rt::Job& job) {
     rt::Job* top = top_.load(std::memory_order_relaxed);
     do {
       job.next = top == &asleep_ ? nullptr : top;
-    } while (!top_.compare_exchange_weak(top, &job, std::memory_order_release,
+    } while (!top_.compare_exchange_weak(top, &job, std::memory_order_acq_rel,
                                          std::memory_order_relaxed));
     return top == &asleep_;
-  }
-
-  // Any thread.
-  [[nodiscard]] bool has_jobs() const {
-    const rt::Job* top = top_.load(std::memory_order_relaxed);
-    return top != nullptr && top != &asleep_;
   }
 
   // The loop's thread, as all below. Moves everything to the queue; returns how many.

@@ -14,7 +14,6 @@
 #include "io/internal/shared.h"
 #include "io/internal/sync_together.h"
 #include "io/internal/transfer.h"
-#include "io/internal/visitor.h"
 
 namespace moldau::io::internal {
 
@@ -42,9 +41,7 @@ LoopDisk::Batch::Batch(LoopDisk& disk, Kind& of)
             transfer(*at);
           }
         }
-        Visitor visitor;
         batch.owner->loop_->post(batch);
-        visitor.visit();
       }),
       rt::Job([](rt::Job& job) {
         auto& batch = static_cast<Batch&>(job);

@@ -1,94 +1,91 @@
 #include "io/internal/poller.h"
 
-#include <algorithm>
-#include <cerrno>
-#include <chrono>
-#include <sys/eventfd.h>
-
 #include "base/assert.h"
+#include "base/result.h"
 
 namespace moldau::io::internal {
 
-rt::IoResult<void> Poller::open() {
-  epoll_ = Descriptor(::epoll_create1(EPOLL_CLOEXEC));
-  if (!epoll_.valid()) return std::unexpected(rt::io_error_from_errno(errno));
-  wake_ = Descriptor(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
-  if (!wake_.valid()) return std::unexpected(rt::io_error_from_errno(errno));
-  // Edge-triggered: each write is an edge, so the counter never has to be read.
-  if (control(EPOLL_CTL_ADD, wake_.get(), EPOLLIN | EPOLLET) != 0) {
-    return std::unexpected(rt::io_error_from_errno(errno));
-  }
-  return {};
+Poller::Poller(std::size_t loop, const Epoll& epoll) : loop_(loop), epoll_(&epoll) {
+  ASSERT(loop_ < Epoll::kWakeName >> (kSlotBits + kSerialBits));
 }
 
-int Poller::control(int operation, int descriptor, std::uint32_t events) {
-  ASSERT(descriptor >= 0);
-  const auto index = static_cast<std::size_t>(descriptor);
-  if (index >= watched_.size()) watched_.resize(index + 1);
-  const std::uint64_t name = (std::uint64_t{watched_[index].serial} << 32) | index;
-  epoll_event event{.events = events, .data = {.u64 = name}};
-  return ::epoll_ctl(epoll_.get(), operation, descriptor, &event);
+std::uint64_t Poller::name_of(std::uint32_t slot) const {
+  return (((loop_ << kSlotBits) | slot) << kSerialBits) | (slots_[slot].serial & kSerialMask);
+}
+
+std::uint32_t Poller::slot_of(int descriptor, const Watch& watch) const {
+  const Slot& slot = slots_[watch.poller_slot_];
+  ASSERT(slot.watch == &watch && slot.descriptor == descriptor);
+  return watch.poller_slot_;
+}
+
+rt::IoResult<void> Poller::control(int operation, std::uint32_t slot) const {
+  return epoll_->control(operation, slots_[slot].descriptor, slots_[slot].events, name_of(slot));
 }
 
 rt::IoResult<void> Poller::add(int descriptor, Watch& watch, std::uint32_t events) {
-  if (control(EPOLL_CTL_ADD, descriptor, events) != 0) {
-    return std::unexpected(rt::io_error_from_errno(errno));
+  if (free_slots_.empty()) {
+    ASSERT(slots_.size() <= kSlotMask);
+    free_slots_.push_back(static_cast<std::uint32_t>(slots_.size()));
+    slots_.emplace_back();
   }
-  watched_[static_cast<std::size_t>(descriptor)].watch = &watch;
+  const std::uint32_t index = free_slots_.back();
+  Slot& slot = slots_[index];
+  slot.descriptor = descriptor;
+  slot.events = events;
+  TRY(control(EPOLL_CTL_ADD, index));
+  free_slots_.pop_back();
+  slot.watch = &watch;
+  slot.registered = true;
+  watch.poller_slot_ = index;
   return {};
 }
 
 void Poller::change(int descriptor, Watch& watch, std::uint32_t events) {
-  const int result = control(EPOLL_CTL_MOD, descriptor, events);
-  ASSERT(result == 0);
-  ASSERT(watched_[static_cast<std::size_t>(descriptor)].watch == &watch);
+  const std::uint32_t index = slot_of(descriptor, watch);
+  slots_[index].events = events;
+  if (!slots_[index].registered) return;
+  const auto changed = control(EPOLL_CTL_MOD, index);
+  ASSERT(changed.has_value());
+}
+
+void Poller::unregister(std::uint32_t slot) {
+  if (!slots_[slot].registered) return;
+  const auto removed = control(EPOLL_CTL_DEL, slot);
+  ASSERT(removed.has_value());
+  slots_[slot].registered = false;
+  ++slots_[slot].serial;
 }
 
 void Poller::remove(int descriptor, Watch& watch) {
-  const int result = control(EPOLL_CTL_DEL, descriptor, 0);
-  ASSERT(result == 0);
-  Watched& watched = watched_[static_cast<std::size_t>(descriptor)];
-  ASSERT(watched.watch == &watch);
-  watched = {.watch = nullptr, .serial = watched.serial + 1};
+  const std::uint32_t index = slot_of(descriptor, watch);
+  unregister(index);
+  slots_[index].watch = nullptr;
+  free_slots_.push_back(index);
 }
 
-void Poller::wait(base::Duration timeout) {
-  using std::chrono::seconds;
-  constexpr base::Duration kWaitMax = seconds(3600);
-  timeout = std::clamp(timeout, base::Duration::zero(), kWaitMax);
-  int found = 0;
-  if (timeout == base::Duration::zero()) {
-    found = ::epoll_wait(epoll_.get(), events_.data(), kEventsMax, 0);
-  } else {
-    const auto whole = std::chrono::duration_cast<seconds>(timeout);
-    const timespec limit{.tv_sec = whole.count(), .tv_nsec = (timeout - whole).count()};
-    found = ::epoll_pwait2(epoll_.get(), events_.data(), kEventsMax, &limit, nullptr);
-    // Linux before 5.11, and sandboxes that do not know the call.
-    if (found < 0 && (errno == ENOSYS || errno == EPERM)) {
-      const auto rounded = std::chrono::ceil<std::chrono::milliseconds>(timeout);
-      found =
-          ::epoll_wait(epoll_.get(), events_.data(), kEventsMax, static_cast<int>(rounded.count()));
-    }
-  }
-  if (found < 0) {
-    ASSERT(errno == EINTR);
-    return;
-  }
-  count_ = found;
+rt::IoResult<void> Poller::move_to(const Epoll& epoll) {
+  for (std::uint32_t slot = 0; slot < slots_.size(); ++slot) unregister(slot);
+  epoll_ = &epoll;
+  return register_missing();
 }
 
-void Poller::dispatch() {
-  for (int i = 0; i < count_; ++i) {
-    const epoll_event event = events_[static_cast<std::size_t>(i)];
-    const auto [watch, serial] = watched_[static_cast<std::uint32_t>(event.data.u64)];
-    if (watch != nullptr && serial == event.data.u64 >> 32) watch->on_ready(event.events);
+// The kernel reports a descriptor that is ready when it is added, so no edge is lost.
+rt::IoResult<void> Poller::register_missing() {
+  for (std::uint32_t slot = 0; slot < slots_.size(); ++slot) {
+    if (slots_[slot].watch == nullptr || slots_[slot].registered) continue;
+    TRY(control(EPOLL_CTL_ADD, slot));
+    slots_[slot].registered = true;
   }
-  count_ = 0;
+  return {};
 }
 
-void Poller::wake() {
-  const std::uint64_t one = 1;
-  [[maybe_unused]] const auto written = ::write(wake_.get(), &one, sizeof one);
+void Poller::dispatch(std::span<const epoll_event> events) {
+  for (const epoll_event& event : events) {
+    const std::uint64_t name = event.data.u64;
+    const auto slot = static_cast<std::uint32_t>((name >> kSerialBits) & kSlotMask);
+    if (name == name_of(slot)) slots_[slot].watch->on_ready(event.events);
+  }
 }
 
 }  // namespace moldau::io::internal

@@ -98,12 +98,6 @@ void Ring::prepare_waiting() {
 
 void Ring::submit() {
   if (gave_up_) return;
-  // The kernel completes an operation on the thread that has submitted it, and a visitor may be
-  // stuck in another disk by then. Only the loop's own thread fires timers.
-  if (loop_->is_visited()) {
-    if (!retry_.armed()) loop_->arm(retry_, loop_->now());
-    return;
-  }
   prepare_waiting();
   while (!prepared_.empty()) {
     const unsigned before = ::io_uring_sq_ready(&ring_);

@@ -49,8 +49,9 @@ class Ring final : private Watch {
 
  private:
   static constexpr unsigned kEntries = 64;
-  // Syncs and reads that may wait in the kernel's workers at one time.
-  static constexpr unsigned kWorkersMax = 16;
+  // Syncs and reads that may wait in the kernel's workers at one time. The workers belong to the
+  // thread, so all its loops share them; they start on need, and end when they are idle.
+  static constexpr unsigned kWorkersMax = 64;
 
   static constexpr base::Duration kRetryAfter = std::chrono::milliseconds(1);
   static constexpr std::size_t kTriesMax = 100;

@@ -66,8 +66,10 @@ class PinnedFile {
 
 [[nodiscard]] inline std::unique_ptr<Runtime> make_runtime(std::size_t cores,
                                                            DiskBackend disk = DiskBackend::kAuto) {
-  auto runtime = Runtime::create(
-      {.cores = cores, .disk = disk, .visits = true, .log_level = base::LogLevel::kWarn});
+  auto runtime = Runtime::create({.cores = cores,
+                                  .disk = disk,
+                                  .threads_follow_load = true,
+                                  .log_level = base::LogLevel::kWarn});
   EXPECT_TRUE(runtime.has_value());
   return runtime ? std::move(*runtime) : nullptr;
 }

@@ -114,7 +114,7 @@ bool ThreadPool::grow() {
 }
 
 rt::IoResult<void> ThreadPool::add_thread() {
-  // A task may visit a loop.
+  // Work may recurse as deep as a job of a loop does.
   threads_.push_back(TRY(starter_(name_, kLoopStackBytes, &ThreadPool::enter, this)));
   ++coming_;
   return {};

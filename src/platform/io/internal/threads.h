@@ -19,7 +19,7 @@ inline constexpr std::size_t kStackScale = 1;
 #endif
 // Only touched pages cost memory; small stacks keep huge pages away from them.
 inline constexpr std::size_t kPoolStackBytes = kStackScale * (256 << 10);
-// As the main thread has, whose loop other threads visit.
+// As the main thread has, whose loops other threads take over.
 inline constexpr std::size_t kLoopStackBytes = 8 << 20;
 
 // Fails when the process may not have another thread (a limit of its cgroup or user, or no memory).
