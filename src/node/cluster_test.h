@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "client/channel.h"
+#include "config/memory_budget.h"
 #include "node/api_tests/node_test.h"
 
 namespace moldau::broker::testing {
@@ -212,6 +213,10 @@ class TestCluster {
     }
     auto loaded = config::load(properties);
     EXPECT_TRUE(loaded.ok());
+    if (settings_.contains("moldau.memory.bytes")) {
+      config::apply_memory_budget(loaded.config,
+                                  {.cores = members_.at(id).machine->loops().size()});
+    }
     return std::move(loaded.config);
   }
 

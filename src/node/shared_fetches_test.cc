@@ -131,24 +131,25 @@ TEST(SharedFetches, ASlowSyncIsNotAcknowledgedAndHoldsUpNoOtherPartition) {
 }
 
 TEST(SharedFetches, ALoopWithoutRoomHoldsUpNoOtherLoop) {
-  Following following(2);
+  constexpr std::size_t kLoops = 4;
+  // Each loop has room for 2 MiB.
+  Following following(kLoops, TestCluster::Settings{{"moldau.memory.bytes", "33554432"}});
   TestCluster& cluster = following.cluster;
-  cluster.create("slow", {2});
-  ASSERT_EQ(cluster.produce(2, "slow"), ErrorCode::kNone);
-  const std::size_t full = loop_of(cluster.partition(2, "slow")->id(), 2);
+  cluster.create("slow", {3, 2}, {{"max.message.bytes", "3000000"}});
+  ASSERT_EQ(cluster.produce(3, "slow"), ErrorCode::kNone);
+  const std::size_t full = loop_of(cluster.partition(2, "slow")->id(), kLoops);
   const storage::LogStore& store = cluster.broker(2).shard(full).replicas().log_store();
   cluster.machine(2).disk_faults().odd_path = "slow-0";
   cluster.machine(2).disk_faults().odd_sync_lag = 3s;
-  for (int i = 0; i < 200 && store.has_room(); ++i) {
-    static_cast<void>(cluster.produce(2, "slow", {.value_bytes = 900'000}, 1, 1ms));
-  }
-  ASSERT_FALSE(store.has_room());
+  ASSERT_EQ(cluster.produce(3, "slow", {.value_bytes = 2'200'000}, 1), ErrorCode::kNone);
+  ASSERT_TRUE(cluster.eventually([&] { return !store.has_room(); }));
   following.produce(100, 1);
   cluster.world.run_for(200ms);
   ASSERT_FALSE(store.has_room());
   for (int index = 0; index < kPartitions; ++index) {
     const Partition& partition = *cluster.partition(2, "t", index);
-    EXPECT_EQ(partition.log()->end_offset().value(), loop_of(partition.id(), 2) == full ? 0 : 1);
+    EXPECT_EQ(partition.log()->end_offset().value(),
+              loop_of(partition.id(), kLoops) == full ? 0 : 1);
   }
   EXPECT_TRUE(following.marked("loop takes its own connection"));
   cluster.machine(2).disk_faults().odd_path.clear();
