@@ -95,6 +95,7 @@ TEST(SharedFetches, HeavyLoopsFetchSideBySideUntilTheLoadEnds) {
   Following following(8);
   EXPECT_EQ(following.fetching_loops(), 1U);
   for (int i = 1; i <= 6; ++i) {
+    following.cluster.world.run_for(100ms);
     following.produce(140'000);
     ASSERT_TRUE(following.is_durable_on_follower(i));
   }

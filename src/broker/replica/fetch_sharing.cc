@@ -1,36 +1,42 @@
 #include "replica/fetch_sharing.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace moldau::replica {
 namespace {
 
-bool is_heavy(const FetchLoad& load) {
-  const bool crowds =
-      load.response_bytes > std::min(kHeavyResponseBytes, load.response_bytes_max / 2);
-  return load.bytes >= kHeavyLoopBytes || crowds || load.catches_up || load.syncs_slowly ||
-         load.lacks_room;
+constexpr base::Duration kHeavyTimeMax = kLightTimeToReturn / kLightTimeDivisor;
+
+base::Duration heavy_time_of(const FetchLoad& load, base::Duration time) {
+  // In full, because many loops take turns in having the largest part.
+  if (load.response_bytes > std::min(kHeavyResponseBytes, load.response_bytes_max / 2)) {
+    return kHeavyFetchTimeMax;
+  }
+  if (load.bytes >= kHeavyLoopBytes || load.catches_up || load.syncs_slowly || load.lacks_room) {
+    return std::min(time, kHeavyFetchTimeMax);
+  }
+  return -time / kLightTimeDivisor;
 }
 
 }  // namespace
 
 void FetchSharing::step(const FetchLoad& load, base::Instant now) {
   if (alone_) return;
-  if (now - heavy_at_ >= kLightTimeToReturn) heavy_responses_ = 0;
-  if (is_heavy(load)) {
-    heavy_responses_ = std::min(heavy_responses_ + 1, kHeavyResponsesToLeave);
-    heavy_at_ = now;
-  }
+  const base::Duration time = now - std::exchange(stepped_at_, now);
+  heavy_time_ =
+      std::clamp(heavy_time_ + heavy_time_of(load, time), base::Duration(0), kHeavyTimeMax);
   switch (place_) {
     case Place::kShared:
       // Without room the loop has dropped its records, and would get them again at once.
-      if (heavy_responses_ == kHeavyResponsesToLeave || load.lacks_room) place_ = Place::kLeaving;
+      if (heavy_time_ >= kHeavyTimeToLeave || load.lacks_room) place_ = Place::kLeaving;
       break;
     case Place::kLeaving:
       place_ = Place::kOwn;
+      heavy_time_ = kHeavyTimeMax;
       break;
     case Place::kOwn:
-      if (heavy_responses_ == 0) place_ = Place::kShared;
+      if (heavy_time_ == base::Duration(0)) place_ = Place::kShared;
       break;
   }
 }

@@ -16,8 +16,12 @@ inline constexpr base::Duration kSharedSyncWaitMax = std::chrono::milliseconds(5
 // The records of one loop, and of all loops, beside which the fetch itself costs little.
 inline constexpr std::size_t kHeavyLoopBytes = std::size_t{128} << 10;
 inline constexpr std::size_t kHeavyResponseBytes = std::size_t{1} << 20;
-// A loop leaves after so many heavy responses, and returns after so long without one.
-inline constexpr std::uint32_t kHeavyResponsesToLeave = 3;
+// A loop adds up the time of its heavy fetches, and takes off a part of the time of its light ones.
+// So the few large responses that follow a short stall move no loop.
+inline constexpr base::Duration kHeavyTimeToLeave = std::chrono::milliseconds(300);
+inline constexpr int kLightTimeDivisor = 4;
+// One fetch counts for no more, because its time may be that of a long poll.
+inline constexpr base::Duration kHeavyFetchTimeMax = std::chrono::milliseconds(100);
 inline constexpr base::Duration kLightTimeToReturn = std::chrono::seconds(5);
 
 // What a response meant for one loop.
@@ -29,7 +33,7 @@ struct FetchLoad {
   std::size_t response_bytes_max = SIZE_MAX;
   // A replica still lacks committed records, which the leader may have to read from its disk.
   bool catches_up = false;
-  bool syncs_slowly = false;  // It took kSharedSyncWaitMax.
+  bool syncs_slowly = false;  // A sync has taken kSharedSyncWaitMax, and may still run.
   bool lacks_room = false;    // The loop has too many bytes that are not durable.
 };
 
@@ -54,8 +58,8 @@ class FetchSharing {
  private:
   bool alone_;
   Place place_;
-  std::uint32_t heavy_responses_ = 0;
-  base::Instant heavy_at_;
+  base::Duration heavy_time_{0};
+  base::Instant stepped_at_;
 };
 
 }  // namespace moldau::replica

@@ -1,6 +1,8 @@
 // When a loop leaves the connection that it shares with others, and when it returns.
 #include "replica/fetch_sharing.h"
 
+#include <utility>
+
 #include <gtest/gtest.h>
 
 namespace moldau::replica {
@@ -28,34 +30,36 @@ TEST(FetchSharing, ALoopWithLightResponsesStays) {
   for (int i = 0; i < 10'000; ++i) ASSERT_EQ(loop.step(kLight), Place::kShared);
 }
 
-TEST(FetchSharing, ALoopWithRareHeavyResponsesStays) {
+TEST(FetchSharing, TheResponsesAfterAShortStallMoveNoLoop) {
   Fetching loop;
-  for (int i = 0; i < 10; ++i) {
-    ASSERT_EQ(loop.step(kHeavy, kLightTimeToReturn), Place::kShared);
-    ASSERT_EQ(loop.step(kHeavy), Place::kShared);
+  for (int stall = 0; stall < 10; ++stall) {
+    ASSERT_EQ(loop.step(kHeavy, 500ms), Place::kShared);
+    for (int i = 0; i < 10; ++i) ASSERT_EQ(loop.step(kHeavy, 10ms), Place::kShared);
+    ASSERT_EQ(loop.step(kLight, 1s), Place::kShared);
   }
 }
 
-TEST(FetchSharing, TheThirdHeavyResponseMakesALoopLeave) {
-  for (const FetchLoad& heavy : {kHeavy, FetchLoad{.response_bytes = kHeavyResponseBytes + 1},
-                                 FetchLoad{.response_bytes = 600, .response_bytes_max = 1000},
-                                 FetchLoad{.catches_up = true}, FetchLoad{.syncs_slowly = true}}) {
+TEST(FetchSharing, ALoopLeavesWhenItsFetchesStayHeavy) {
+  for (const auto& [heavy, fetches] :
+       {std::pair(kHeavy, 300), std::pair(FetchLoad{.catches_up = true}, 300),
+        std::pair(FetchLoad{.syncs_slowly = true}, 300),
+        std::pair(FetchLoad{.response_bytes = kHeavyResponseBytes + 1}, 3),
+        std::pair(FetchLoad{.response_bytes = 600, .response_bytes_max = 1000}, 3),
+        std::pair(FetchLoad{.lacks_room = true}, 1)}) {
     Fetching loop;
-    EXPECT_EQ(loop.step(heavy), Place::kShared);
-    EXPECT_EQ(loop.step(kLight), Place::kShared);
-    EXPECT_EQ(loop.step(heavy, 4s), Place::kShared);
-    EXPECT_EQ(loop.step(heavy, 4s), Place::kLeaving);
+    for (int i = 1; i < fetches; ++i) ASSERT_EQ(loop.step(heavy), Place::kShared);
+    EXPECT_EQ(loop.step(heavy), Place::kLeaving);
     EXPECT_TRUE(loop.sharing.shares());
     EXPECT_EQ(loop.step({}), Place::kOwn);
     EXPECT_FALSE(loop.sharing.shares());
   }
 }
 
-TEST(FetchSharing, ALoopWithoutRoomLeavesAtOnceAndReturnsWhenItHasBeenLight) {
+TEST(FetchSharing, ALoopReturnsWhenItHasBeenLight) {
   Fetching loop;
   EXPECT_EQ(loop.step({.lacks_room = true}), Place::kLeaving);
   EXPECT_EQ(loop.step({}), Place::kOwn);
-  EXPECT_EQ(loop.step(kHeavy, kLightTimeToReturn), Place::kOwn);
+  for (int i = 0; i < 10; ++i) EXPECT_EQ(loop.step(kHeavy, 1h), Place::kOwn);
   EXPECT_EQ(loop.step(kLight, kLightTimeToReturn - 1ms), Place::kOwn);
   EXPECT_EQ(loop.step(kLight), Place::kShared);
   EXPECT_EQ(loop.step(kHeavy), Place::kShared);

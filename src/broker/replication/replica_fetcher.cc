@@ -180,6 +180,7 @@ rt::Task<RequestPart> ReplicaFetcher::exchange(ResponsePart part) {
                           .response_bytes_max = static_cast<std::size_t>(
                               replicas_->node().config().replication.fetch_response_bytes_max)};
   if (!part.items.empty()) co_await take_response(std::move(part.items), &load);
+  load.syncs_slowly = load.syncs_slowly || syncing_ > 0;
   sharing_.step(load, replicas_->loop().now());
   RequestPart next;
   if (sharing_.shares() != shared) {
