@@ -19,8 +19,8 @@
 
 #include "io/deadline.h"
 #include "io/internal/descriptor.h"
+#include "io/internal/epoll.h"
 #include "io/internal/file_calls.h"
-#include "io/internal/poller.h"
 #include "io/internal/testing.h"
 #include "rt/scope.h"
 #include "rt/sleep.h"
@@ -36,9 +36,9 @@ namespace {
   const sock_fprog program{.len = code.size(), .filter = code.data()};
   if (::prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) ::_exit(2);
   if (::prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) != 0) ::_exit(2);
-  internal::Poller poller;
-  if (!poller.open()) ::_exit(3);
-  poller.wait(std::chrono::milliseconds(1));
+  internal::Epoll epoll;
+  if (!epoll.open()) ::_exit(3);
+  std::ignore = epoll.wait(std::chrono::milliseconds(1));
   ::_exit(0);
 }
 

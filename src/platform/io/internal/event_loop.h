@@ -49,11 +49,12 @@ class EventLoop final : public rt::Loop {
   // Runs what was posted after the last turn; any thread once those of the loops have ended.
   void drain();
 
-  // These four from any thread. After stop() the loop has turns until nothing is left to do.
+  // These five from any thread. After stop() the loop has turns until nothing is left to do.
   void stop();
   [[nodiscard]] Seat& seat() { return seat_; }
   // False during a turn.
   bool hand_over(std::size_t thread);
+  [[nodiscard]] std::uint64_t turns() const { return turns_.value(); }
   [[nodiscard]] base::Duration busy(base::Instant now) const { return busy_.read(now); }
 
   [[nodiscard]] std::size_t index() const override { return index_; }

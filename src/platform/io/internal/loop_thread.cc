@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <pthread.h>
 #include <sys/prctl.h>
 #include <utility>
 
@@ -42,6 +43,7 @@ void LoopThread::run() {
   // Timers may be late by this much; the kernel's default is 50 us.
   constexpr unsigned long kTimerSlackNs = 1000;
   ::prctl(PR_SET_TIMERSLACK, kTimerSlackNs);
+  if (clockid_t clock{}; ::pthread_getcpuclockid(::pthread_self(), &clock) == 0) cpu_clock_ = clock;
   while (crew_->loops_ended.load() < crew_->loops.size()) {
     blocks_.set_limit(pool_bytes_max());  // The heap gets its limit after the loops are made.
     now_ = monotonic_now();
@@ -56,6 +58,13 @@ void LoopThread::run() {
   }
   base::BlockPool::use(nullptr);
   current_thread() = nullptr;
+}
+
+std::optional<base::Duration> LoopThread::cpu_time() const {
+  const clockid_t clock = cpu_clock_.load();
+  if (clock == CLOCK_THREAD_CPUTIME_ID) return std::nullopt;
+  const base::Duration time = read_clock(clock);
+  return time > base::Duration::zero() ? std::optional(time) : std::nullopt;
 }
 
 void LoopThread::call(std::size_t loop) {

@@ -7,8 +7,10 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <ctime>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "base/block_pool.h"
@@ -39,6 +41,9 @@ class LoopThread {
   // Any thread. The loop gets a turn here, if its seat is still here by then.
   void call(std::size_t loop);
 
+  // Any thread. Nothing where the system does not tell.
+  [[nodiscard]] std::optional<base::Duration> cpu_time() const;
+
   [[nodiscard]] const Epoll& epoll() const { return epoll_; }
 
  private:
@@ -61,6 +66,8 @@ class LoopThread {
 
   const std::size_t index_;
   Crew* const crew_;
+  // A thread that asks for this clock reads its own, so it stands for none.
+  std::atomic<clockid_t> cpu_clock_{CLOCK_THREAD_CPUTIME_ID};
   Epoll epoll_;
   base::BlockPool blocks_;
   base::Instant now_;

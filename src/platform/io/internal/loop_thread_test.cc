@@ -76,10 +76,10 @@ rt::Task<> move_out(Resident* self) {
   co_return;
 }
 
-rt::Task<> expect_byte(rt::Connection* from, std::byte wanted) {
+rt::Task<> expect_byte(rt::Connection* from, std::byte sent) {
   std::array<std::byte, 1> got{};
   CO_ASSERT(co_await from->receive(got));
-  EXPECT_EQ(got[0], wanted);
+  EXPECT_EQ(got[0], sent);
 }
 
 // The receiver waits first, so only an event of the socket wakes it.

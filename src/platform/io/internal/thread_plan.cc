@@ -10,8 +10,9 @@
 namespace moldau::io::internal {
 
 std::vector<ThreadPlan::Move> ThreadPlan::look(std::span<const Sample> samples,
+                                               std::span<const base::Duration> cpu,
                                                base::Duration passed) {
-  take_in(samples, passed);
+  take_in(samples, cpu, passed);
   since_split_ += passed;
   next_look_ = kLookLater;
   std::vector<Move> moves;
@@ -24,21 +25,29 @@ std::vector<ThreadPlan::Move> ThreadPlan::look(std::span<const Sample> samples,
   return moves;
 }
 
-void ThreadPlan::take_in(std::span<const Sample> samples, base::Duration passed) {
-  ASSERT(samples.size() == loops_.size());
+void ThreadPlan::take_in(std::span<const Sample> samples, std::span<const base::Duration> cpu,
+                         base::Duration passed) {
+  ASSERT(samples.size() == loops_.size() && cpu.size() == threads_.size());
   ASSERT(passed > base::Duration::zero());
   for (Thread& thread : threads_) {
     thread.loops.clear();
+    thread.busy = {};
     thread.load = 0;
     thread.average = 0;
   }
+  for (const Sample& sample : samples) threads_[sample.thread].busy += sample.busy;
   const double weight = std::min(1.0, std::chrono::duration<double>(passed) / kAverageOver);
   for (std::size_t i = 0; i < loops_.size(); ++i) {
-    const std::int64_t load = std::clamp<std::int64_t>(samples[i].busy * kFull / passed, 0, kFull);
+    const Sample& sample = samples[i];
     Loop& loop = loops_[i];
+    Thread& thread = threads_[sample.thread];
+    const bool same_turn = std::exchange(loop.turns, sample.turns) == sample.turns;
+    loop.in_this_turn = sample.in_turn && same_turn ? loop.in_this_turn + passed : base::Duration{};
+    std::int64_t load = std::clamp<std::int64_t>(sample.busy * kFull / passed, 0, kFull);
+    const base::Duration counts = cpu[sample.thread] * kLoadPerCpuMax;
+    if (counts < thread.busy && loop.in_this_turn < kStuck) load = load * counts / thread.busy;
     loop.lately = (loop.lately + load) / 2;
     loop.average += weight * (static_cast<double>(load) - loop.average);
-    Thread& thread = threads_[samples[i].thread];
     thread.loops.push_back(i);
     thread.load = std::min(kFull, thread.load + load);
     thread.average += loop.average;

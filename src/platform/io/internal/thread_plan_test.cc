@@ -19,13 +19,16 @@ class PlannedNode {
   explicit PlannedNode(std::size_t loops) : wanted(loops), plan_(loops), samples_(loops) {}
 
   void look(base::Duration passed) {
+    std::vector<base::Duration> cpu(samples_.size());
     for (std::size_t i = 0; i < samples_.size(); ++i) {
       double part = wanted[i] / std::max(1.0, wanted_of(thread_of(i)));
       if (stuck && thread_of(*stuck) == thread_of(i)) part = stuck == i ? 1 : 0;
       samples_[i].busy = std::chrono::duration_cast<base::Duration>(passed * part);
       samples_[i].in_turn = stuck == i;
+      samples_[i].turns += stuck == i ? 0 : 1;
+      cpu[thread_of(i)] += samples_[i].busy * core_percent / 100;
     }
-    for (const auto [loop, thread] : plan_.look(samples_, passed)) {
+    for (const auto [loop, thread] : plan_.look(samples_, cpu, passed)) {
       EXPECT_FALSE(samples_[loop].in_turn);
       EXPECT_NE(thread_of(loop), thread);
       samples_[loop].thread = thread;
@@ -57,6 +60,7 @@ class PlannedNode {
 
   std::vector<double> wanted;
   std::optional<std::size_t> stuck;
+  int core_percent = 100;  // of its busy time, a thread has a core
   std::size_t moves = 0;
 
  private:
@@ -108,6 +112,26 @@ TEST(ThreadPlan, TheFirstSplitTakesLoopZeroFromAStuckLoop) {
     EXPECT_TRUE(node.is_alone(stuck));
     EXPECT_EQ(node.threads(), 2U);
   }
+}
+
+TEST(ThreadPlan, ThreadsThatMostlyWaitForACoreDoNotMultiply) {
+  PlannedNode node(32);
+  node.want(1);
+  node.core_percent = 30;
+  node.live(1min);
+  EXPECT_EQ(node.threads(), 1U);
+  node.core_percent = 50;
+  node.live(100ms);
+  EXPECT_EQ(node.threads(), 32U);
+}
+
+TEST(ThreadPlan, ATurnThatWaitsWithoutCpuLosesTheOtherLoops) {
+  PlannedNode node(8);
+  node.live(1s);
+  node.stuck = 3;
+  node.core_percent = 0;
+  node.live(180ms);
+  EXPECT_TRUE(node.is_alone(3));
 }
 
 TEST(ThreadPlan, AnySteadyLoadComesToRestWithNoSharedThreadBusy) {
