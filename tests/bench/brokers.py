@@ -229,9 +229,17 @@ class Moldau(Broker):
             answer = asking.getresponse()
             return answer.status, answer.read().decode()
 
+    def metric(self, name):
+        """The sum of its series. The name may have labels, and then means one series."""
+        pattern = rf"^{re.escape(name)}(?:{{.*}})? (\S+)$"
+        return sum(map(float, re.findall(pattern, self.get("/metrics")[1], re.M)))
+
     def polled_seconds(self):
-        _, text = self.get("/metrics")
-        return float(re.search(r"^moldau_idle_poll_seconds_total (.*)$", text, re.M)[1])
+        return self.metric("moldau_idle_poll_seconds_total")
+
+    def fences(self):
+        """Brokers that it has fenced, as the controller, because their session ran out."""
+        return self.log.read_text("utf-8", errors="replace").count("nothing was heard from it")
 
     def wait_until_ready(self):
         """Until /readyz says so: every partition is served."""

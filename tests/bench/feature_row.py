@@ -50,7 +50,8 @@ class FeatureRow:
     three_nodes: bool = False
     moldau_alone: bool = False
     # It leaves nothing behind, so such rows follow each other on brokers that are warm already.
-    shares_brokers: bool = False
+    # Rows that give a name here share brokers only with each other, and may leave a topic there.
+    shares_brokers: bool | str = False
     # Gets the list of the nodes before they are formatted, to call configure() on them.
     prepare: Callable | None = None
 

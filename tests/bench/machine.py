@@ -1,5 +1,7 @@
 """What the comparison runs on, and what else kept it busy meanwhile."""
 
+import collections
+import contextlib
 import os
 import pathlib
 import platform
@@ -60,6 +62,21 @@ def kernel_seconds():
         if int(fields[1]) == KERNEL_THREADS:
             threads[entry] = (int(fields[11]) + int(fields[12])) / TICKS
     return threads
+
+
+def threads_of(pid):
+    return list(pathlib.Path(f"/proc/{pid}/task").iterdir())
+
+
+def context_switches(pids):
+    """By thread, because a sum would fall by all those of a thread that ends."""
+    switches = collections.Counter()
+    for thread in (each for pid in pids for each in threads_of(pid)):
+        with contextlib.suppress(OSError):  # It has ended meanwhile.
+            lines = (thread / "status").read_bytes().splitlines()
+            switches[thread] = sum(int(line.split()[1]) for line in lines
+                                   if b"voluntary_ctxt_switches:" in line)
+    return switches
 
 
 def returned_mb():

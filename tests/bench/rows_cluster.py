@@ -17,11 +17,18 @@ def fenced(bench):
                for node in bench.broker.nodes.values())
 
 
+def create_idle_topics(bench):
+    """Gives the number of their partitions: ten times --many."""
+    each = bench.chosen.many // 2
+    for number in range(IDLE_TOPICS):
+        bench.client(["topic", "create", f"idle-{number}", "--partitions", str(each), "--timeout",
+                      "120"], 180)
+    return IDLE_TOPICS * each
+
+
 def measure_idle(bench, row):
     began = time.monotonic()
-    for number in range(IDLE_TOPICS):
-        bench.client(["topic", "create", f"idle-{number}", "--partitions",
-                      str(bench.chosen.many // 2), "--timeout", "120"], 180)
+    create_idle_topics(bench)
     nodes = bench.broker.nodes.values()
     for node in nodes:
         node.wait_until_ready()

@@ -83,11 +83,11 @@ class Figures:
         found = self.values(row, metric, system)
         return statistics.median(found) if found else None
 
-    def ratios(self, row, metric, peer="Kafka"):
-        """Moldau by the peer, of each round that has both."""
+    def ratios(self, row, metric, peer="Kafka", system="Moldau"):
+        """The system by the peer, of each round that has both."""
         pairs = (each.get((row, metric), {}) for each in self.rounds)
-        return [pair["Moldau"] / pair[peer] for pair in pairs
-                if "Moldau" in pair and pair.get(peer, 0) > 0]
+        return [pair[system] / pair[peer] for pair in pairs
+                if system in pair and pair.get(peer, 0) > 0]
 
     def ratio(self, row, metric):
         found = self.ratios(row, metric)
@@ -115,6 +115,21 @@ class Figures:
                           self.ratios(row, metric, peer)):
                 line += spread_of(found, rounds)
             lines.append(line)
+        return lines
+
+    def cells_by(self, base):
+        """The medians of all systems that ran, each with the median of its ratios to the base."""
+        others = [system for system in (*SYSTEMS, *self.further_systems()) if system != base and
+                  any(self.values(*key, system) for key in self.keys())]
+        lines = [["row", "figure", base]]
+        for system in others:
+            lines[0] += [system, f"/ {base}"]
+        for key in self.keys():
+            columns = [self.values(*key, base)]
+            for system in others:
+                columns += [self.values(*key, system), self.ratios(*key, base, system)]
+            lines.append([*key, *(number(statistics.median(found)) if found else "-"
+                                  for found in columns)])
         return lines
 
     def notes(self):
@@ -181,7 +196,7 @@ def as_text(lines):
 
 def as_markdown(lines):
     out = ["| " + " | ".join(line) + " |" for line in lines]
-    out.insert(1, "|---|---|--:|--:|--:|--:|--:|--:|")
+    out.insert(1, "|---|---|" + "--:|" * (len(lines[0]) - 2))
     return "\n".join(out)
 
 

@@ -2,7 +2,6 @@
 
 import collections
 import contextlib
-import pathlib
 import time
 
 import machine
@@ -23,7 +22,7 @@ def has_settled(costs, compiling):
 def compiler_seconds(pids):
     """By thread: Java ends idle compilers, and a sum would fall by all that these have used."""
     seconds = collections.Counter()
-    for thread in (each for pid in pids for each in pathlib.Path(f"/proc/{pid}/task").iterdir()):
+    for thread in (each for pid in pids for each in machine.threads_of(pid)):
         with contextlib.suppress(OSError):  # It has ended meanwhile.
             text = (thread / "stat").read_text("utf-8", errors="replace")
             if "CompilerThre" in text:

@@ -16,14 +16,26 @@ class WireError(Exception):
     pass
 
 
+def connect(port, timeout=ANSWER_SECONDS_MAX):
+    return socket.create_connection(("127.0.0.1", port), timeout)
+
+
+def frame(api_key, version, body):
+    request = struct.pack(">hhih", api_key, version, 1, -1) + body
+    return struct.pack(">i", len(request)) + request
+
+
+def ask(connection, request):
+    """The body of the response to a frame."""
+    connection.sendall(request)
+    (size,) = struct.unpack(">i", read_exactly(connection, 4))
+    return read_exactly(connection, size)[4:]
+
+
 def exchange(port, api_key, version, body, timeout=ANSWER_SECONDS_MAX):
     """One request on a connection of its own; the answer's body."""
-    request = struct.pack(">hhih", api_key, version, 1, -1) + body
-    with socket.create_connection(("127.0.0.1", port), timeout) as connection:
-        connection.settimeout(timeout)
-        connection.sendall(struct.pack(">i", len(request)) + request)
-        (size,) = struct.unpack(">i", read_exactly(connection, 4))
-        return read_exactly(connection, size)[4:]
+    with connect(port, timeout) as connection:
+        return ask(connection, frame(api_key, version, body))
 
 
 def read_exactly(connection, size):
@@ -52,13 +64,17 @@ def string(text):
     return struct.pack(">h", len(text)) + text.encode()
 
 
+def end_offsets_request(topic, indexes):
+    body = struct.pack(">ii", -1, 1) + string(topic) + struct.pack(">i", len(indexes))
+    return frame(LIST_OFFSETS, 1,
+                 body + b"".join(struct.pack(">iq", index, LATEST) for index in indexes))
+
+
 def end_offsets(port, topic, indexes):
     """The sum of the partitions' end offsets; WireError while one of them has none to give."""
     partitions = len(indexes)
-    body = struct.pack(">ii", -1, 1) + string(topic) + struct.pack(">i", partitions)
-    for index in indexes:
-        body += struct.pack(">iq", index, LATEST)
-    answer = exchange(port, LIST_OFFSETS, 1, body)
+    with connect(port) as connection:
+        answer = ask(connection, end_offsets_request(topic, indexes))
     at = 4 + 2 + len(topic)
     (count,) = struct.unpack_from(">i", answer, at)
     if count != partitions:

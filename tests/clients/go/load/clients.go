@@ -2,6 +2,7 @@
 package main
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
@@ -10,9 +11,12 @@ import (
 	mathrand "math/rand/v2"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // More than a batch holds, so that no codec finds a whole value twice.
@@ -51,6 +55,30 @@ func (s settings) producer(more ...kgo.Opt) (*kgo.Client, error) {
 		kgo.BrokerMaxWriteBytes(int32(s.requestBytes)),
 		kgo.ProducerBatchMaxBytes(int32(s.batchBytes)), kgo.MaxBufferedRecords(bufferedRecords),
 		kgo.ProducerLinger(time.Duration(s.linger)*time.Millisecond))...)
+}
+
+// A consumer of all that is written after this call. One that looks for the end by itself would
+// miss the first records.
+func (s settings) readerAtEnd(ctx context.Context, asker *kgo.Client, more ...kgo.Opt) (*kgo.Client, error) {
+	ends, err := kadm.NewClient(asker).ListEndOffsets(ctx, s.topic)
+	if err == nil {
+		err = ends.Error()
+	}
+	if err != nil {
+		return nil, err
+	}
+	starts := map[int32]kgo.Offset{}
+	ends.Each(func(end kadm.ListedOffset) { starts[end.Partition] = kgo.NewOffset().At(end.Offset) })
+	return s.client(append(more, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{s.topic: starts}))...)
+}
+
+// A hook that counts a client's Fetch requests.
+type fetchCounter struct{ atomic.Int64 }
+
+func (count *fetchCounter) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, _ kgo.BrokerE2E) {
+	if key == kmsg.Fetch.Int16() {
+		count.Add(1)
+	}
 }
 
 func (s settings) value() []byte {

@@ -48,6 +48,7 @@ type result struct {
 	RecordRate float64            `json:"records_per_second"`
 	ByteRate   float64            `json:"bytes_per_second"`
 	Latency    map[string]float64 `json:"latency_ms,omitempty"`
+	Fetches    int64              `json:"fetches,omitempty"`
 }
 
 var loads = map[string]func(context.Context, settings) (result, error){
@@ -58,7 +59,7 @@ func main() {
 	var s settings
 	flags := flag.NewFlagSet("go-load produce|latency|transactions|beside", flag.ExitOnError)
 	flags.StringVar(&s.brokers, "brokers", "127.0.0.1:9092", "the first broker")
-	flags.StringVar(&s.topic, "topic", "", "a topic that exists; for latency an empty one")
+	flags.StringVar(&s.topic, "topic", "", "a topic that exists")
 	flags.IntVar(&s.size, "size", 1024, "bytes of a value, at least 8")
 	flags.Float64Var(&s.seconds, "seconds", 10, "how long")
 	flags.IntVar(&s.records, "records", 0, "so many in place of a time, or in each transaction")
@@ -169,7 +170,8 @@ func latency(ctx context.Context, s settings) (result, error) {
 		defer writer.Close()
 		writers = append(writers, writer)
 	}
-	reader, err := s.client(kgo.ConsumeTopics(s.topic))
+	var sent fetchCounter
+	reader, err := s.readerAtEnd(ctx, writers[0], kgo.WithHooks(&sent))
 	if err != nil {
 		return result{}, err
 	}
@@ -198,7 +200,8 @@ func latency(ctx context.Context, s settings) (result, error) {
 			}
 		}
 	}
-	done := result{Records: total, Seconds: time.Since(began).Seconds(), Latency: percentiles(times)}
+	done := result{Records: total, Seconds: time.Since(began).Seconds(), Latency: percentiles(times),
+		Fetches: sent.Load()}
 	for _, writer := range writers {
 		check(writer.Flush(ctx))
 	}
