@@ -70,6 +70,11 @@ def cores_between(first, last, seconds_min=0):
     return sorted((ran / seconds for ran in (last.ran - first.ran).values()), reverse=True)
 
 
+def has_second_thread(cores):
+    """The others count together: many threads on two cores get little each."""
+    return sum(cores[1:]) >= AT_WORK_CORES
+
+
 def seconds_until(samples, holds):
     """The end of the first window for whose cores_between() that holds, or else the load's end."""
     for last in samples:
@@ -114,8 +119,7 @@ def jump(bench, row, topic):
         received = flood(connections, request, sampler)
         own = time.process_time() - own
         samples = sampler.of_loops()
-    bench.add(row, SECOND_THREAD,
-              seconds_until(samples, lambda cores: sum(cores[1:]) >= AT_WORK_CORES) * 1000)
+    bench.add(row, SECOND_THREAD, seconds_until(samples, has_second_thread) * 1000)
     bench.add(row, BOTH, seconds_until(samples, lambda cores: sum(cores) >= BOTH_CORES) * 1000)
     bench.add(row, CORES, sum(cores_between(samples[0], samples[-1])))
     bench.add(row, RATE, received / response_bytes / samples[-1].at)

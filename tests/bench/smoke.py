@@ -15,6 +15,7 @@ import sys
 sys.dont_write_bytecode = True
 
 import feature_row  # noqa: E402
+import rows_loops  # noqa: E402
 import table  # noqa: E402
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -23,6 +24,7 @@ LOAD = ["broker CPU, us a record", "most memory, MB", "client CPU, us a record",
 LINES = ["records/s", "MB/s", *LOAD]
 PRODUCE = ["records/s", "written by all replicas, MB/s", "the disk by itself, MB/s", *LOAD]
 PACED = ["p50, ms", "p99, ms", "p99.9, ms", "p99 of a bare write and sync, ms", *LOAD]
+SIZE = [rows_loops.MEMORY, rows_loops.THREADS]
 EXPECTED = {
     "start": ["first answer, ms", "slowest first answer, ms", "idle memory, MB"],
     "produce 1 KiB on 1": PRODUCE,
@@ -37,13 +39,16 @@ EXPECTED = {
     "restart with 18 GiB in 190 logs": ["every end offset, ms", "acknowledged before, GB"],
     "many partitions": ["clean stop, ms", "start after clean stop, every end offset, ms",
                         "start after kill -9, every end offset, ms"],
+    "96 idle partitions": [rows_loops.IDLE_CPU, *SIZE],
+    "20 producers on 96, 2,000 a second": ["p50, ms", "p99, ms", rows_loops.SWITCHES,
+                                           rows_loops.CONSUMER_FETCHES, *SIZE, *LOAD],
     table.REPLICATED: PRODUCE,
     table.AFTER_KILL: [table.LEADER, table.CONTROLLER],
     table.AFTER_STOP: [table.LEADER, table.CONTROLLER],
 }
 FEATURES = feature_row.all_rows()
 QUICK_OF_MOLDAU = ("start,1k-1,1k-16,1k-256,100b-16,e2e,lines-in,lines-out,restart,large,many,idle,"
-                   "replicas,failover-kill,failover-stop")
+                   "replicas,failover-kill,failover-stop,loops-idle,loops-2k")
 # Name -> key for --rows.
 QUICK_OF_KAFKA = {"start": "start", "produce 1 KiB on 16": "1k-16", "end to end": "e2e",
                   "restart after kill -9": "restart"}

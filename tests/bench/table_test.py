@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """What performance.md is made of: ratios within a round, medians, promises, complete pairs."""
 
+import collections
 import json
 import pathlib
 import subprocess
@@ -15,6 +16,7 @@ sys.path.insert(0, str(HERE))
 
 import chart  # noqa: E402
 import machine  # noqa: E402
+import rows_jump  # noqa: E402
 import rows_production  # noqa: E402
 import table  # noqa: E402
 import warming  # noqa: E402
@@ -73,6 +75,32 @@ class FurtherSystem(unittest.TestCase):
         self.assertEqual(figures.further_systems(), ["0.11.0"])
         self.assertEqual([line[6] for line in figures.cells("0.11.0")], ["Moldau / 0.11.0", "2"])
         self.assertEqual(figures.ratio(ROW, METRIC), 0.2)
+
+
+class Base(unittest.TestCase):
+    def test_each_system_that_ran_is_divided_by_it(self):
+        figures = table.Figures()
+        figures.begin_round()
+        for system, value in ("Moldau", 30), ("old", 10), ("two loops", 5):
+            figures.add(ROW, METRIC, system, value)
+        lines = figures.cells_by("old")
+        self.assertEqual(lines, [["row", "figure", "old", "Moldau", "/ old", "two loops", "/ old"],
+                                 [ROW, METRIC, "10", "30", "3", "5", "0.5"]])
+        self.assertEqual({line.count("|") for line in table.as_markdown(lines).splitlines()}, {8})
+
+
+class Jump(unittest.TestCase):
+    def until_second_thread(self, second_ran):
+        """In ms, beside a first thread that always runs."""
+        samples = [rows_jump.Sample(ms / 1000, collections.Counter(
+            first=7 + ms / 1000, second=second_ran(ms) / 1000)) for ms in range(0, 1001, 5)]
+        return round(rows_jump.seconds_until(samples, rows_jump.has_second_thread) * 1000)
+
+    def test_a_second_thread_is_seen_soon_after_it_begins(self):
+        self.assertEqual(self.until_second_thread(lambda ms: max(0, ms - 300)), 310)
+
+    def test_a_thread_with_little_to_do_is_not_at_work(self):
+        self.assertEqual(self.until_second_thread(lambda ms: 50 + ms / 5), 1000)
 
 
 class HighestRate(unittest.TestCase):
