@@ -20,7 +20,7 @@ DESCRIBE_QUORUM = wire.frame(55, 0, b"\0\2" + simulated_brokers.compact("__clust
 PROBE_SECONDS = 0.01
 POLL_SECONDS = 0.5  # A scrape is work for loop 0.
 COMPACTED = Load("compacted", size=100, partitions=4, options={"-keyed": True})
-COMPACTED_RECORDS, SEGMENT_BYTES = 6_000_000, 16 << 20
+COMPACTED_RECORDS, SEGMENT_BYTES = 3_000_000, 16 << 20
 SHORT_RUN_DIVISOR = 16  # with --brief-java
 ELECTIONS, FENCED = "elections", "live brokers that were fenced"
 P99, WORST = "p99 at the active controller, ms", "worst at the active controller, ms"
