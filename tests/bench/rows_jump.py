@@ -1,6 +1,6 @@
 """An idle node is saturated all at once: how soon its event loops use a second core.
 
-The load is ListOffsets for all partitions of a topic, pipelined on several connections. It needs
+The load is ListOffsets for all partitions of a topic, pipelined on many connections. It needs
 every loop and no disk, and the client only copies bytes that were made in advance.
 """
 
@@ -15,8 +15,9 @@ import machine
 import wire
 
 TOPIC = Load("jump", partitions=96)
-CONNECTIONS = 8
-REQUESTS_A_WRITE = 64
+# A connection has one request served at a time, so with few the loops would wait for each other.
+CONNECTIONS = 128
+REQUESTS_A_WRITE = 8
 IDLE_SECONDS, LOAD_SECONDS = 5, 1
 SAMPLE_SECONDS = 0.004
 # The kernel brings the time of a running thread up to date only at a tick, every 1 to 10 ms.
