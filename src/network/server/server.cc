@@ -42,10 +42,7 @@ rt::Task<rt::IoResult<void>> Server::listen() {
 
 const rt::Endpoint& Server::bound() const { return listener_.bind; }
 
-void Server::serve() {
-  scope_.spawn(accept_loop());
-  scope_.spawn(watch());
-}
+void Server::serve() { scope_.spawn(accept_loop()); }
 
 void Server::close_port() {
   if (acceptor_ != nullptr) acceptor_->close();
@@ -81,12 +78,12 @@ rt::Task<> Server::accept_loop() {
     // Controllers and brokers of the cluster have their own listener: clients cannot crowd them
     // out.
     if (listener_.kind != ListenerKind::kBroker) {
-      scope_.spawn(run_connection(std::move(*connection)));
+      begin_accepted(run_connection(std::move(*connection)));
       continue;
     }
     if (listener_.relay.proxy_required) {
       ++proxied_;
-      scope_.spawn(run_proxied(std::move(*connection)));
+      begin_accepted(run_proxied(std::move(*connection)));
       while (proxied_ == kProxyWaitsMax && !scope_.stop_requested()) {
         co_await proxied_on_.wait(scope_.token());
       }
@@ -97,8 +94,20 @@ rt::Task<> Server::accept_loop() {
       co_await admitted_.wait(scope_.token());
     }
     ++admitting_;
-    scope_.spawn(run_client(std::move(*connection)));
+    begin_accepted(run_client(std::move(*connection)));
   }
+}
+
+// A loop without connections needs no timer.
+void Server::begin_accepted(rt::Task<> connection) {
+  ++accepted_;
+  scope_.spawn(run_accepted(std::move(connection)));
+  if (!std::exchange(watching_, true)) scope_.spawn(watch());
+}
+
+rt::Task<> Server::run_accepted(rt::Task<> connection) {
+  co_await std::move(connection);
+  --accepted_;
 }
 
 rt::Task<> Server::run_proxied(rt::ConnectionPtr connection) {
@@ -154,7 +163,7 @@ rt::Task<> Server::run_connection(rt::ConnectionPtr connection, Admission admiss
 rt::Task<> Server::watch() {
   const base::Duration idle_max = processor_->limits().idle_max;
   const bool never = idle_max.count() < 0;
-  while (co_await rt::sleep_for(processor_->loop(), kLookPause, scope_.token())) {
+  while (accepted_ > 0 && co_await rt::sleep_for(processor_->loop(), kLookPause, scope_.token())) {
     const base::Instant now = processor_->loop().now();
     proxy_gate_.end_slow_headers(now);
     tls_gate_.end_slow_handshakes(now);
@@ -179,6 +188,7 @@ rt::Task<> Server::watch() {
     }
     if (listener_.kind == ListenerKind::kBroker) close_excess(now);
   }
+  watching_ = false;
 }
 
 // max.connections was lowered. Each server closes its share. Which of them close one more changes

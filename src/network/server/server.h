@@ -56,6 +56,8 @@ class Server {
   rt::Task<> run_client(rt::ConnectionPtr connection, std::string authority = {});
   rt::Task<> run_connection(rt::ConnectionPtr connection, Admission admission = {},
                             std::string authority = {});
+  void begin_accepted(rt::Task<> connection);
+  rt::Task<> run_accepted(rt::Task<> connection);
   rt::Task<> watch();
   void close_excess(base::Instant now);
 
@@ -68,6 +70,8 @@ class Server {
   PacedLog log_;  // of accepting
   std::atomic<std::size_t> place_ = 0;
   std::atomic<std::size_t> servers_ = 1;
+  std::size_t accepted_ = 0;  // connections in any state
+  bool watching_ = false;
   std::size_t admitting_ = 0;
   rt::Signal admitted_;
   std::size_t proxied_ = 0;  // they wait for their header, or to be among the admitting
