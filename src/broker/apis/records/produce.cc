@@ -321,7 +321,7 @@ ProduceOutcome check_request(const metadata::Image& image, const RequestContext&
 class Plan {
  public:
   Plan(ApiContext& shard, const RequestContext& context, const wire::ProduceRequest& request)
-      : shard_(shard), by_loop_(shard.broker().shard_count()) {
+      : shard_(shard), loops_(shard.broker().shard_count()) {
     const ImagePtr image = shard.image();
     std::size_t partitions = 0;
     for (const auto& topic : request.topic_data) partitions += topic.partition_data.size();
@@ -358,10 +358,9 @@ class Plan {
   // Yields how long the loops were busy with it, if that is counted.
   rt::Task<base::Duration> run(ProduceTerms terms, bool timed) {
     rt::CallAll<Produced> calls(shard_.loop());
-    for (std::size_t i = 0; i < by_loop_.size(); ++i) {
-      if (by_loop_[i].empty()) continue;
-      ApiContext& target = shard_.broker().shard(i);
-      calls.add(target.loop(), produce_here(target, std::move(by_loop_[i]), terms, timed));
+    for (Group& group : groups_) {
+      ApiContext& target = shard_.broker().shard(group.loop);
+      calls.add(target.loop(), produce_here(target, std::move(group.items), terms, timed));
     }
     base::Duration busy(0);
     for (Produced& produced : co_await calls) {
@@ -373,6 +372,21 @@ class Plan {
   }
 
  private:
+  // The partitions of one loop.
+  struct Group {
+    std::size_t loop = 0;
+    base::ReusedVector<ProduceItem> items;
+  };
+
+  base::ReusedVector<ProduceItem>& items_of(std::size_t loop) {
+    const auto found = std::ranges::find(groups_, loop, &Group::loop);
+    if (found != groups_.end()) return found->items;
+    groups_.reserve(std::min(outcomes_.capacity(), loops_));
+    Group& group = groups_.emplace_back(Group{.loop = loop});
+    group.items.reserve(outcomes_.capacity() / loops_ + 1);
+    return group.items;
+  }
+
   // Null when the partition is refused.
   ProduceItem* add(const metadata::Topic* topic, const ProduceOutcome& topic_checked,
                    const ProduceOutcome& request_checked,
@@ -389,7 +403,7 @@ class Plan {
       return nullptr;
     }
     const base::TopicIdPartition id{.topic_id = topic->id, .partition = data.index};
-    const Route route = route_of(*partition, id, shard_.node_id(), by_loop_.size());
+    const Route route = route_of(*partition, id, shard_.node_id(), loops_);
     const auto* here = std::get_if<LoopRoute>(&route);
     if (here == nullptr) {
       outcome.error = wire::ErrorCode::kNotLeaderOrFollower;
@@ -397,19 +411,19 @@ class Plan {
       outcome.leader_epoch = partition->leader_epoch;
       return nullptr;
     }
-    by_loop_[here->loop].reserve(outcomes_.capacity() / by_loop_.size() + 1);
-    by_loop_[here->loop].push_back(
-        {.position = outcomes_.size() - 1,
-         .id = id,
-         .records = data.records ? data.records->flatten() : base::SharedBytes{},
-         .outcome = {},
-         .claim = nullptr});
-    return &by_loop_[here->loop].back();
+    base::ReusedVector<ProduceItem>& items = items_of(here->loop);
+    items.push_back({.position = outcomes_.size() - 1,
+                     .id = id,
+                     .records = data.records ? data.records->flatten() : base::SharedBytes{},
+                     .outcome = {},
+                     .claim = nullptr});
+    return &items.back();
   }
 
   ApiContext& shard_;
+  std::size_t loops_;
   base::ReusedVector<ProduceOutcome> outcomes_;
-  base::ReusedVector<base::ReusedVector<ProduceItem>> by_loop_;
+  base::ReusedVector<Group> groups_;
   base::Duration committing_{0};
 };
 
