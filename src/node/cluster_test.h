@@ -21,7 +21,7 @@ class TestCluster {
   using Settings = std::map<std::string, std::string>;
   using Ids = std::vector<int>;
 
-  explicit TestCluster(Settings settings = {}, std::uint64_t seed = 1)
+  explicit TestCluster(Settings settings = {}, std::uint64_t seed = 1, std::size_t loops = 2)
       : world({.seed = seed,
                .log_level = base::LogLevel::kInfo,
                .on_log = [this](std::string_view line) { log.append(line) += '\n'; }}),
@@ -30,7 +30,7 @@ class TestCluster {
     const std::string cluster_id = random_cluster_id(client_->loop(0));
     for (int id = 1; id <= kNodes; ++id) {
       Member& member = members_[id];
-      member.machine = &world.add_node({.name = host(id), .loops = 2});
+      member.machine = &world.add_node({.name = host(id), .loops = loops});
       rt::Loop& loop = member.machine->loop(0);
       const config::BrokerConfig config = config_of(id);
       const auto formatted =
@@ -127,7 +127,10 @@ class TestCluster {
     const metadata::Topic* found = image->topic(topic);
     if (found == nullptr) return nullptr;
     const base::TopicIdPartition named{found->id, base::PartitionIndex(index)};
-    return broker(id).shard(loop_of(named, 2)).partitions().find_awake(named);
+    return broker(id)
+        .shard(loop_of(named, broker(id).shard_count()))
+        .partitions()
+        .find_awake(named);
   }
   [[nodiscard]] bool leads(int id, const std::string& topic, int index = 0) {
     const Partition* found = partition(id, topic, index);
@@ -153,7 +156,7 @@ class TestCluster {
     std::string all;
     for (base::Offset at = stored.log_start_offset(); at < stored.end_offset();) {
       const auto read = sim::run_task(
-          world, machine(id).loop(loop_of(replica.id(), 2)),
+          world, machine(id).loop(loop_of(replica.id(), broker(id).shard_count())),
           stored.read({.from = at, .upto = stored.end_offset(), .bytes_max = 1 << 20}));
       if (!read || read->next_offset == at) return all + "unreadable";
       const base::SharedBytes flat = read->batches.flatten();

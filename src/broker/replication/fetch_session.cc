@@ -1,13 +1,18 @@
 #include "replication/fetch_session.h"
 
 #include <algorithm>
+#include <functional>
 #include <limits>
+#include <string>
 #include <utility>
 
 #include "base/heap_bytes.h"
 
 namespace moldau::broker {
 namespace {
+
+// So long the partitions of a connection without a session stay watched after its last fetch.
+constexpr base::Duration kSessionlessIdleMax = std::chrono::seconds(30);
 
 bool failed_or_diverged(const wire::FetchResponse::PartitionData& data) {
   return data.error_code != wire::ErrorCode::kNone ||
@@ -81,8 +86,7 @@ void FetchSession::forget(const wire::FetchRequest& request) {
     for (const auto partition : topic.partitions) {
       const auto found = by_key_.find(key_of(topic.topic, topic.topic_id, partition));
       if (found == by_key_.end()) continue;
-      // A loop may still watch it, and would do so for as long as the lease lasts.
-      if (found->second->watched) wake_all();
+      activate(found->second);
       bytes_ -= bytes_of(found->first.topic);
       entries_.erase(found->second);
       by_key_.erase(found);
@@ -90,27 +94,17 @@ void FetchSession::forget(const wire::FetchRequest& request) {
   }
 }
 
-void FetchSession::let_rest(const base::TopicName& topic, const base::TopicId& topic_id,
-                            const base::TopicIdPartition& id, std::size_t loop) {
-  const auto found = by_key_.find(key_of(topic, topic_id, id.partition));
-  if (lease_ == nullptr || found == by_key_.end() || found->second->quiet) return;
-  Entry& entry = *found->second;
-  entry.quiet = true;
-  entry.watched = true;
+void FetchSession::let_rest(const SessionPlace& place) {
+  const auto found = by_key_.find(place);
+  if (found == by_key_.end() || std::exchange(found->second->quiet, true)) return;
   quiet_.splice(quiet_.end(), entries_, found->second);
-  watched_[loop].push_back({.place = found->first,
-                            .id = id,
-                            .current_leader_epoch = entry.target.current_leader_epoch,
-                            .fetch_offset = entry.target.fetch_offset,
-                            .high_watermark = entry.high_watermark,
-                            .log_start_offset = entry.log_start_offset});
 }
 
-void FetchSession::wake(const SessionPlace& place) {
+const FetchTarget* FetchSession::wake(const SessionPlace& place) {
   const auto found = by_key_.find(place);
-  if (found == by_key_.end()) return;
-  found->second->watched = false;
+  if (found == by_key_.end() || !found->second->quiet) return nullptr;
   activate(found->second);
+  return &found->second->target;
 }
 
 void FetchSession::activate(Entries::iterator entry) {
@@ -118,10 +112,8 @@ void FetchSession::activate(Entries::iterator entry) {
 }
 
 void FetchSession::wake_all() {
+  for (Entry& entry : quiet_) entry.quiet = false;
   entries_.splice(entries_.end(), quiet_);
-  for (Entry& entry : entries_) entry.quiet = entry.watched = false;
-  lease_.reset();
-  watched_.clear();
 }
 
 bool FetchSession::is_news(const base::TopicName& topic, const base::TopicId& topic_id,
@@ -184,17 +176,16 @@ std::expected<FetchPlan, wire::ErrorCode> FetchSessionCache::plan(const wire::Fe
     return FetchPlan{};
   }
   session->next_epoch_ = next_session_epoch(session->next_epoch_);
-  // To gather min_bytes, a fetch has to count what each partition gets while it waits.
-  const bool may_rest = request.min_bytes <= 1 && session->size() >= kQuietSessionPartitionsMin;
-  const bool committed = request.isolation_level != 0;
-  if (session->lease_ != nullptr && (!may_rest || *session->lease_ != committed)) {
-    session->wake_all();
-  }
-  if (may_rest && session->lease_ == nullptr) session->lease_ = std::make_shared<bool>(committed);
-  FetchPlan plan{
-      .targets = session->targets(), .incremental = session->id(), .lease = session->lease_};
-  for (auto& [loop, partitions] : session->watched_) plan.quiet[loop].swap(partitions);
-  return plan;
+  std::shared_ptr<WatchedPartitions>& watched = session->watched_;
+  const bool is_new =
+      watched == nullptr || watched.use_count() > 1 || watched->is_outgrown_by(session->size());
+  if (is_new) watched = std::make_shared<WatchedPartitions>();
+  const bool may_rest = session->size() >= kQuietSessionPartitionsMin;
+  if (is_new || !may_rest) session->wake_all();
+  return FetchPlan{.targets = session->targets(),
+                   .incremental = session->id(),
+                   .leaves_out_quiet = may_rest,
+                   .watched = watched};
 }
 
 std::int32_t FetchSessionCache::create(const FetchPlan& plan, const wire::FetchResponse& response,
@@ -227,6 +218,39 @@ std::int32_t FetchSessionCache::create(const FetchPlan& plan, const wire::FetchR
 FetchSession* FetchSessionCache::find(std::int32_t id) {
   const auto found = sessions_.find(id);
   return found == sessions_.end() ? nullptr : &found->second;
+}
+
+std::shared_ptr<WatchedPartitions> FetchSessionCache::watched_for(const rt::Endpoint& peer,
+                                                                  std::size_t partitions,
+                                                                  base::Instant now) {
+  drop_idle_connections(now);
+  const std::size_t key = (std::hash<std::string>()(peer.host) << 16U) + peer.port;
+  const auto [at, is_first] = connections_.try_emplace(key);
+  Sessionless& connection = at->second;
+  std::shared_ptr<WatchedPartitions>& watched = connection.watched;
+  if (watched.use_count() > 1) return nullptr;
+  if (watched != nullptr && watched->is_outgrown_by(partitions)) watched.reset();
+  const std::size_t entries = is_first ? 0 : std::max(partitions, watched ? watched->size() : 0);
+  const std::size_t bytes = (entries + 1) * WatchedPartitions::kPartitionBytes;
+  connection_bytes_ -= connection.bytes;
+  if (bytes_ + connection_bytes_ + bytes > bytes_max_) {
+    connections_.erase(at);
+    return nullptr;
+  }
+  connection_bytes_ += connection.bytes = bytes;
+  connection.last_used = now;
+  if (!is_first && watched == nullptr) watched = std::make_shared<WatchedPartitions>();
+  return watched;
+}
+
+void FetchSessionCache::drop_idle_connections(base::Instant now) {
+  if (now - connections_swept_ < kSessionlessIdleMax) return;
+  connections_swept_ = now;
+  std::erase_if(connections_, [&](const auto& keyed) {
+    const bool is_idle = now - keyed.second.last_used > kSessionlessIdleMax;
+    if (is_idle) connection_bytes_ -= keyed.second.bytes;
+    return is_idle;
+  });
 }
 
 std::size_t FetchSessionCache::memory_bytes() const {

@@ -20,6 +20,8 @@
 #include "base/pool_reserve.h"
 #include "base/rng.h"
 #include "base/time.h"
+#include "replication/watched_partitions.h"
+#include "rt/net.h"
 #include "wire/error_code.h"
 #include "wire/fetch_request.h"
 #include "wire/fetch_response.h"
@@ -44,34 +46,16 @@ struct FetchTarget {
   base::LeaderEpoch last_fetched_epoch{-1};
   base::Offset log_start_offset{-1};
   std::int32_t bytes_max = 0;
+
+  [[nodiscard]] ConsumerPosition position() const {
+    return {.current_leader_epoch = current_leader_epoch,
+            .fetch_offset = fetch_offset,
+            .last_fetched_epoch = last_fetched_epoch};
+  }
 };
 
-// A partition as its session knows it.
-struct SessionPlace {
-  base::TopicName topic;  // empty when the session uses ids
-  base::TopicId topic_id;
-  base::PartitionIndex partition;
-  friend auto operator<=>(const SessionPlace&, const SessionPlace&) = default;
-};
-
-// In a smaller session a look at every partition costs less than having them watched.
+// For fewer partitions on one loop, a look at each costs less than having them watched.
 inline constexpr std::size_t kQuietSessionPartitionsMin = 16;
-
-// While a session holds its lease, the loops watch its quiet partitions (quiet_partitions.h). The
-// value tells whether they are watched for a reader of committed records.
-using QuietLease = std::shared_ptr<const bool>;
-
-// A partition that had nothing new, and what the client knows of it.
-struct QuietPartition {
-  SessionPlace place;
-  base::TopicIdPartition id;
-  base::LeaderEpoch current_leader_epoch{-1};
-  base::Offset fetch_offset;
-  base::Offset high_watermark;
-  base::Offset log_start_offset;
-};
-// Has each loop that watches for the session, with the partitions that it has yet to hear of.
-using QuietByLoop = std::map<std::size_t, std::vector<QuietPartition>>;
 
 class FetchSession {
  public:
@@ -81,7 +65,6 @@ class FetchSession {
     base::Offset high_watermark{-1};
     base::Offset log_start_offset{-1};
     bool quiet = false;
-    bool watched = false;  // by its loop; a request that names it ends only `quiet`
   };
   using Entries = std::list<Entry>;
 
@@ -100,10 +83,15 @@ class FetchSession {
   [[nodiscard]] bool would_be_news(const base::TopicName& topic, const base::TopicId& topic_id,
                                    const wire::FetchResponse::PartitionData& data) const;
 
-  // The partition, which that loop holds, had nothing new: fetches leave it out until wake().
-  void let_rest(const base::TopicName& topic, const base::TopicId& topic_id,
-                const base::TopicIdPartition& id, std::size_t loop);
-  void wake(const SessionPlace& place);
+  // A later fetch may have replaced those of a fetch that is still under way.
+  [[nodiscard]] const WatchedPartitions* watched() const { return watched_.get(); }
+  // The partition is quiet in watched(), and the client knows all of it: fetches leave it out until
+  // wake(), or until a request names it.
+  void let_rest(const SessionPlace& place);
+  // Null unless the partition was left out.
+  [[nodiscard]] const FetchTarget* wake(const SessionPlace& place);
+  [[nodiscard]] SessionPlace key_of(const base::TopicName& topic, const base::TopicId& topic_id,
+                                    base::PartitionIndex partition) const;
 
  private:
   friend class FetchSessionCache;
@@ -111,8 +99,6 @@ class FetchSession {
 
   void activate(Entries::iterator entry);
   void wake_all();
-  [[nodiscard]] Key key_of(const base::TopicName& topic, const base::TopicId& topic_id,
-                           base::PartitionIndex partition) const;
   [[nodiscard]] static std::size_t bytes_of(const base::TopicName& topic);
   void put(FetchTarget target);
   void forget(const wire::FetchRequest& request);
@@ -125,8 +111,7 @@ class FetchSession {
   std::size_t bytes_ = 0;
   Entries entries_;
   Entries quiet_;
-  QuietLease lease_;  // null while no partition may be quiet
-  QuietByLoop watched_;
+  std::shared_ptr<WatchedPartitions> watched_;
   std::map<Key, Entries::iterator> by_key_;
 };
 
@@ -138,9 +123,10 @@ struct FetchPlan {
   std::int32_t incremental = 0;
   // A full fetch that asks for a session.
   bool wants_session = false;
-  // With a lease, `targets` lacks the quiet partitions.
-  QuietLease lease;
-  QuietByLoop quiet;
+  // The session's quiet partitions are not among `targets`.
+  bool leaves_out_quiet = false;
+  // A session always has them. While a plan holds them, no other fetch gets them.
+  std::shared_ptr<WatchedPartitions> watched;
 };
 
 class FetchSessionCache {
@@ -155,10 +141,23 @@ class FetchSessionCache {
   std::int32_t create(const FetchPlan& plan, const wire::FetchResponse& response,
                       std::int16_t version, base::Instant now, base::PoolOwner owner = {});
   [[nodiscard]] FetchSession* find(std::int32_t id);
+  // For a full fetch of so many partitions: what the earlier ones of its connection have left. Null
+  // for the connection's first fetch, which may be its last, and when there is no room.
+  [[nodiscard]] std::shared_ptr<WatchedPartitions> watched_for(const rt::Endpoint& peer,
+                                                               std::size_t partitions,
+                                                               base::Instant now);
   [[nodiscard]] std::size_t size() const { return sessions_.size(); }
   [[nodiscard]] std::size_t memory_bytes() const;
 
  private:
+  // A connection that sends full fetches.
+  struct Sessionless {
+    std::shared_ptr<WatchedPartitions> watched;
+    std::size_t bytes = 0;
+    base::Instant last_used;
+  };
+
+  void drop_idle_connections(base::Instant now);
   [[nodiscard]] bool make_room(base::PoolOwner owner, std::size_t bytes, base::Instant now);
   void erase(std::int32_t id);
 
@@ -169,6 +168,10 @@ class FetchSessionCache {
   base::PoolReserve byte_reserve_;
   base::Rng rng_;
   std::map<std::int32_t, FetchSession> sessions_;
+  // By a hash of the peer. Two connections may share one: a fetch takes only what fits it.
+  std::map<std::size_t, Sessionless> connections_;
+  std::size_t connection_bytes_ = 0;
+  base::Instant connections_swept_;
 };
 
 // The partitions that a request names itself.

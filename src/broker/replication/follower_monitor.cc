@@ -19,7 +19,7 @@ namespace {
 constexpr base::Duration kVerdictRepeat = std::chrono::seconds(1);
 
 rt::Task<FetchContacts> take_fetch_contacts(ReplicaManager* replicas) {
-  co_return std::exchange(replicas->fetch_contacts(), {});
+  co_return replicas->take_fetch_contacts();
 }
 
 rt::Task<bool> apply_verdict_on(ReplicaManager* replicas, replica::ReachabilityVerdict verdict) {
@@ -90,8 +90,11 @@ rt::Task<> FollowerMonitor::run() {
 
 rt::Task<> FollowerMonitor::run_round() {
   rt::CallAll<FetchContacts> calls(scope_.loop());
-  for (ReplicaManager* replicas : managers_)
-    calls.add(replicas->loop(), take_fetch_contacts(replicas));
+  for (ReplicaManager* replicas : managers_) {
+    if (misses_follower_ || replicas->has_fetch_contacts()) {
+      calls.add(replicas->loop(), take_fetch_contacts(replicas));
+    }
+  }
   std::vector<FetchContacts> of_loops = co_await calls;
   if (scope_.stop_requested()) co_return;
   replica::BrokerSet probing;
@@ -103,6 +106,7 @@ rt::Task<> FollowerMonitor::run_round() {
   read_metadata();
   const base::Instant now = scope_.loop().now();
   replica::Reachability::Output out = core_.step(round_, now);
+  misses_follower_ = !out.probe.empty();
   round_.heard.clear();
   round_.probed.clear();
   for (const auto& [id, link] : links_) {

@@ -1,7 +1,8 @@
-// FollowerMonitor drives replica::Reachability for a node. Each round it collects from all loops
+// FollowerMonitor drives replica::Reachability for a node. Each round it collects from the loops
 // which brokers have sent a fetch, probes quiet followers, and calls back the brokers that probed
-// this one. Partitions are visited only during a fault. A stalled loop delays the round, so the
-// core does not blame followers for it. Lives on loop 0.
+// this one. Partitions are visited only during a fault. While a follower is quiet all loops are
+// asked, so that a stalled loop delays the round and the core does not blame the follower for it.
+// Lives on loop 0.
 #pragma once
 
 #include <functional>
@@ -51,6 +52,7 @@ class FollowerMonitor {
   replica::ReachabilityVerdict applied_;
   base::Instant applied_at_;
   bool has_handed_over_ = false;
+  bool misses_follower_ = false;
   std::map<base::BrokerId, Link> links_;
   rt::Scope scope_;  // last: its frames use the members above
 };

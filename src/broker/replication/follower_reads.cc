@@ -42,8 +42,9 @@ bool is_replica_offline(const metadata::Image& image, const base::TopicIdPartiti
 // The partitions of one session on one loop.
 class FollowerSlice {
  public:
-  FollowerSlice(ReplicaManager& replicas, std::uint64_t& looks)
-      : replicas_(&replicas), looks_(&looks) {}
+  FollowerSlice(ReplicaManager& replicas, std::uint64_t& looks,
+                const std::shared_ptr<SliceBell>& bell)
+      : replicas_(&replicas), looks_(&looks), bell_(bell) {}
 
   rt::Task<FollowerNews> fetch(FollowerFetch asked);
   void end_wait() {
@@ -51,11 +52,13 @@ class FollowerSlice {
     waiting_.notify_all();
   }
   [[nodiscard]] bool lost() const { return lost_; }
-  [[nodiscard]] bool idle_since(base::Instant then) const { return used_at_ < then; }
+  [[nodiscard]] bool is_unused() const { return !visited_ && (lost_ || bell_.expired()); }
 
  private:
   // kTaken: the entry is being looked at or waits for its read, which will see any further change.
   enum class Stage : std::uint8_t { kUnchanged, kChanged, kTaken };
+  // What the session knows. kDue: it comes without a further ring, or is here.
+  enum class Told : std::uint8_t { kNothing, kNote, kDue };
 
   struct Entry final : FollowerWatch {
     Entry(FollowerSlice& of, const base::TopicIdPartition& named) : slice(&of), id(named) {}
@@ -63,6 +66,7 @@ class FollowerSlice {
     void displaced() override {
       slice->lost_ = true;
       slice->end_wait();
+      slice->tell(true);
     }
 
     FollowerSlice* slice;
@@ -88,6 +92,7 @@ class FollowerSlice {
   void take_changes(const FollowerFetch& asked);
   void take_joining();
   void mark_changed(Entry& entry, bool urgent);
+  void tell(bool urgent);
   rt::Task<> read_changed();
   // The read that the entry needs; nothing when it is done with.
   [[nodiscard]] std::optional<ReadTerms> look_at(Entry& entry);
@@ -97,6 +102,8 @@ class FollowerSlice {
 
   ReplicaManager* replicas_;
   std::uint64_t* looks_;
+  std::weak_ptr<SliceBell> bell_;
+  Told told_ = Told::kDue;
   std::map<base::TopicIdPartition, Entry> entries_;
   std::deque<base::TopicIdPartition, base::ReusedAllocator<base::TopicIdPartition>> changed_;
   // For the next fetch: first those whose records did not fit, so that all get their turn.
@@ -104,7 +111,7 @@ class FollowerSlice {
   std::vector<base::TopicIdPartition> again_;
   JoiningReplicas joining_;
   bool lost_ = false;
-  base::Instant used_at_ = base::kNever;  // kNever during a fetch
+  bool visited_ = false;
 
   // Of the fetch that is under way.
   std::uint64_t fetch_number_ = 0;
@@ -120,27 +127,35 @@ class FollowerSlice {
 
 rt::Task<FollowerNews> FollowerSlice::fetch(FollowerFetch asked) {
   rt::Loop& loop = replicas_->loop();
-  used_at_ = base::kNever;
-  ++fetch_number_;
+  visited_ = true;
+  told_ = Told::kDue;
+  news_ = std::move(asked.news);
   deadline_ = asked.deadline;
   bytes_left_ = asked.bytes_max;
   session_continues_ = !asked.last;
   has_records_ = false;
   ended_ = false;
-  take_changes(asked);
-  claims_ = std::move(asked.claims);
+  if (std::exchange(fetch_number_, asked.number) != asked.number) {
+    take_changes(asked);
+    claims_ = std::move(asked.claims);
+  }
   replicas_->log_store().reader_came();
   for (;;) {
     co_await read_changed();
-    if (ended_ || lost_ || loop.now() >= deadline_) break;
+    if (!asked.waits_here || ended_ || lost_ || loop.now() >= deadline_) break;
     const base::Instant since = loop.now();
     co_await waiting_.wait(deadline_);
     news_.waited += loop.now() - since;
   }
   replicas_->log_store().reader_left();
-  used_at_ = loop.now();
-  claims_.clear();
+  visited_ = false;
+  // A fetch that waits elsewhere may come back before it ends, so the slice still has to ring.
+  if (!asked.waits_here) told_ = Told::kNothing;
   news_.session_lost = lost_;
+  news_.ends_wait = ended_;
+  news_.wants_next = asked.waits_here || !changed_.empty() || !held_back_.empty() ||
+                     !again_.empty() || !joining_.empty();
+  news_.deadline = deadline_;
   co_return std::exchange(news_, {});
 }
 
@@ -191,6 +206,18 @@ void FollowerSlice::mark_changed(Entry& entry, bool urgent) {
     changed_.push_back(entry.id);
   }
   if (urgent) waiting_.notify_all();
+  tell(urgent);
+}
+
+void FollowerSlice::tell(bool urgent) {
+  const Told told = urgent ? Told::kDue : Told::kNote;
+  if (told_ >= told) return;
+  told_ = told;
+  const std::shared_ptr<SliceBell> bell = bell_.lock();
+  if (bell == nullptr) return;
+  const SliceChange change{.loop = replicas_->loop().index(), .urgent = urgent};
+  if (urgent) return bell->ring(change);
+  bell->note(change);
 }
 
 rt::Task<> FollowerSlice::read_changed() {
@@ -347,10 +374,10 @@ FollowerReads::~FollowerReads() = default;
 
 rt::Task<FollowerNews> FollowerReads::fetch(FollowerFetch asked) {
   const FollowerSessionKey key = asked.session;
-  const bool last = asked.last;
-  if (asked.first) {
-    drop_idle();
-    slices_.emplace(key, std::make_unique<FollowerSlice>(*replicas_, looks_));
+  const bool last = asked.last && asked.waits_here;
+  if (asked.bell != nullptr) {
+    drop_unused();
+    slices_.emplace(key, std::make_unique<FollowerSlice>(*replicas_, looks_, asked.bell));
   }
   const auto found = slices_.find(key);
   if (found == slices_.end()) co_return FollowerNews{.session_lost = true};
@@ -364,12 +391,8 @@ void FollowerReads::end_wait(const FollowerSessionKey& session) {
   if (const auto found = slices_.find(session); found != slices_.end()) found->second->end_wait();
 }
 
-void FollowerReads::drop_idle() {
-  const base::Instant now = replicas_->loop().now();
-  std::erase_if(slices_, [&](const auto& named) {
-    const FollowerSlice& slice = *named.second;
-    return slice.idle_since(slice.lost() ? base::kNever : now - kFollowerSessionIdleMax);
-  });
+void FollowerReads::drop_unused() {
+  std::erase_if(slices_, [](const auto& named) { return named.second->is_unused(); });
 }
 
 }  // namespace moldau::broker

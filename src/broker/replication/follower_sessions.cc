@@ -24,7 +24,7 @@ std::expected<std::shared_ptr<FollowerSession>, wire::ErrorCode> FollowerSession
   auto session = std::make_shared<FollowerSession>(
       FollowerSession{.key = {.home_loop = loop_, .serial = ++serial_},
                       .follower = follower,
-                      .has_slice = std::vector<bool>(loops_),
+                      .loops = std::vector<FollowerSession::Loop>(loops_),
                       .busy = true,
                       .used_at = now});
   if (request.session_epoch == kFinalSessionEpoch) return session;

@@ -3,6 +3,7 @@
 // each in a slice (follower_reads.h). The sessions of consumers cannot displace these. One loop.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -23,12 +24,28 @@ namespace moldau::broker {
 // limit, the least recently used session is dropped.
 inline constexpr std::size_t kFollowerSessionsMax = 4096;
 
+// A session that was not used for so long is dropped: its follower has died or connected anew.
+inline constexpr base::Duration kFollowerSessionIdleMax = std::chrono::seconds(60);
+
 struct FollowerSession {
+  // What the session knows of one loop.
+  struct Loop {
+    bool has_slice = false;
+    bool is_noted = false;    // Its slice has changes that can wait.
+    std::uint64_t fetch = 0;  // The last fetch that had a part for the loop.
+    std::size_t part = 0;     // Which of that fetch's parts it is.
+  };
+
   std::int32_t id = 0;  // The id is 0 if the session lasts for one fetch only.
   FollowerSessionKey key;
   base::BrokerId follower{-1};
   std::int32_t next_epoch = 1;
-  std::vector<bool> has_slice;  // For each loop, whether it holds a slice of the session.
+  std::uint64_t fetches = 0;
+  std::vector<Loop> loops;
+  std::size_t slices = 0;
+  std::vector<std::size_t> due;  // The loops that the next fetch has to visit.
+  base::Instant notes_read_at;
+  std::shared_ptr<SliceBell> bell = std::make_shared<SliceBell>();
   bool busy = false;
   base::Instant used_at;
 };

@@ -22,6 +22,7 @@ class JoiningReplicas {
   static constexpr base::Duration kPauseForEach = std::chrono::microseconds(50);
 
   void add(const base::TopicIdPartition& id) { ids_.push_back(id); }
+  [[nodiscard]] bool empty() const { return ids_.empty(); }
   // Removes and returns all partitions, or none while the pause lasts.
   [[nodiscard]] std::vector<base::TopicIdPartition> take_due(base::Instant now) {
     if (ids_.size() > kFew && now < taken_at_ + kPauseForEach * std::ssize(ids_)) return {};

@@ -263,9 +263,8 @@ void Partition::apply(const replica::Output& output) {
     parked.outcome->error = released.error;
     if (--parked.wait->parked == 0) parked.wait->done.set();
   }
-  if (output.high_watermark_moved || output.role_changed || output.low_watermark_moved) {
+  if (output.high_watermark_moved || output.role_changed || output.low_watermark_moved)
     wake_watches();
-  }
   if (output.role_changed || output.isr_changed || output.high_watermark_moved) {
     leader_.notify_followers(output.role_changed || replicas_->serves_from_followers());
   }
@@ -338,6 +337,7 @@ void Partition::durable_end_moved(storage::Log&, base::Offset durable_end) {
 void Partition::log_start_moved(storage::Log&, base::Offset log_start) {
   if (!replica_ || state_.held()) return;
   apply(replica_->step(replica::LogStartAdvanced{log_start}, now()));
+  wake_watches();
   leader_.notify_followers(true);
 }
 

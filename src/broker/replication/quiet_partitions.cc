@@ -1,38 +1,28 @@
-// QuietPartitions: a session lives on another loop, so its slices go when its lease has expired.
+// QuietPartitions: a consumer lives on another loop, so its slices go when its bell has expired.
 #include "replication/quiet_partitions.h"
 
 namespace moldau::broker {
 
 void QuietSlice::Watch::woken() {
-  changed = true;
-  slice->changed_.push_back(place);
-  if (slice->waiting_ != nullptr) slice->waiting_->set();
+  if (const std::shared_ptr<PartitionBell> bell = slice->bell_.lock()) bell->ring(*id);
 }
 
-void QuietSlice::watch(const SessionPlace& place, Partition* partition) {
-  auto& [known, watch] = *watches_.try_emplace(place).first;
-  if (watch.changed) return;
+void QuietSlice::watch(Partition& partition) {
+  auto& [id, watch] = *watches_.try_emplace(partition.id()).first;
   watch.slice = this;
-  watch.place = &known;
+  watch.id = &id;
   watch.leave();
-  if (partition == nullptr) return watch.woken();
-  partition->watch(watch);
+  partition.watch(watch);
 }
 
-std::vector<SessionPlace> QuietSlice::take_changed() {
-  std::vector<SessionPlace> places;
-  for (const SessionPlace* place : changed_) {
-    places.push_back(*place);
-    watches_.erase(places.back());
+QuietSlice& QuietPartitions::slice_of(const std::shared_ptr<PartitionBell>& bell) {
+  if (const auto found = slices_.find(bell); found != slices_.end()) return found->second;
+  // Not for each new consumer, or many of them would cost the square of their number.
+  if (slices_.size() >= after_sweep_ + after_sweep_ / 8) {
+    std::erase_if(slices_, [](const auto& slice) { return slice.first.expired(); });
+    after_sweep_ = slices_.size();
   }
-  changed_.clear();
-  return places;
-}
-
-QuietSlice& QuietPartitions::slice_of(const QuietLease& lease) {
-  if (const auto found = slices_.find(lease); found != slices_.end()) return found->second;
-  std::erase_if(slices_, [](const auto& leased) { return leased.first.expired(); });
-  return slices_[lease];
+  return slices_.try_emplace(bell, bell).first->second;
 }
 
 }  // namespace moldau::broker

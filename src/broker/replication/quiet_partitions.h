@@ -1,59 +1,47 @@
-// QuietPartitions watches, on one loop, the partitions of consumers' fetch sessions that have
-// nothing new. A fetch does not look at these, so it costs what changed and not the size of its
-// session. A partition that changes leaves the watch, and the session's next look takes it back.
-// One loop.
+// QuietPartitions watches, on one loop, the partitions that consumers have read to their end. A
+// partition that changes rings the consumer's bell (watched_partitions.h) and leaves the watch; the
+// fetch that then reads it to its end brings it back. One loop.
 #pragma once
 
+#include <cstddef>
 #include <map>
 #include <memory>
-#include <vector>
 
 #include "base/ids.h"
-#include "replication/fetch_session.h"
 #include "replication/partition.h"
-#include "rt/timed_event.h"
+#include "replication/watched_partitions.h"
 
 namespace moldau::broker {
 
-// The quiet partitions of one session.
+// The quiet partitions of one consumer.
 class QuietSlice {
  public:
-  QuietSlice() = default;
+  explicit QuietSlice(const std::shared_ptr<PartitionBell>& bell) : bell_(bell) {}
   QuietSlice(const QuietSlice&) = delete;
   QuietSlice& operator=(const QuietSlice&) = delete;
 
-  // Watches the partition at that place of the session. With null, the place counts as changed at
-  // once.
-  void watch(const SessionPlace& place, Partition* partition);
-  [[nodiscard]] bool has_changed() const { return !changed_.empty(); }
-  [[nodiscard]] std::vector<SessionPlace> take_changed();
-  // Makes the next change set the event, unless stop_waiting() comes first.
-  void wait_with(rt::TimedEvent& event) { waiting_ = &event; }
-  void stop_waiting(const rt::TimedEvent& event) {
-    if (waiting_ == &event) waiting_ = nullptr;
-  }
+  void watch(Partition& partition);
 
  private:
   struct Watch final : FetchWatch {
     void woken() override;
 
-    QuietSlice* slice = nullptr;
-    const SessionPlace* place = nullptr;
-    bool changed = false;
+    const QuietSlice* slice = nullptr;
+    const base::TopicIdPartition* id = nullptr;
   };
 
-  std::map<SessionPlace, Watch> watches_;
-  std::vector<const SessionPlace*> changed_;
-  rt::TimedEvent* waiting_ = nullptr;
+  std::weak_ptr<PartitionBell> bell_;
+  std::map<base::TopicIdPartition, Watch> watches_;
 };
 
 class QuietPartitions {
  public:
-  // Returns the session's slice, which is valid while the caller holds `lease`.
-  [[nodiscard]] QuietSlice& slice_of(const QuietLease& lease);
+  // Returns the consumer's slice, which is valid while the caller holds `bell`.
+  [[nodiscard]] QuietSlice& slice_of(const std::shared_ptr<PartitionBell>& bell);
 
  private:
-  std::map<QuietLease::weak_type, QuietSlice, std::owner_less<>> slices_;
+  std::map<std::weak_ptr<PartitionBell>, QuietSlice, std::owner_less<>> slices_;
+  std::size_t after_sweep_ = 0;
 };
 
 }  // namespace moldau::broker

@@ -65,6 +65,17 @@ Allowance::Charge ReplicaManager::charge_growth(std::size_t bytes) {
   return grown_.try_take(bytes, held_bytes_max_ / node_->loops().size());
 }
 
+void ReplicaManager::note_fetch_contact(base::BrokerId broker, bool probing) {
+  fetch_contacts_.heard.insert(broker);
+  if (probing) fetch_contacts_.probing.insert(broker);
+  has_fetch_contacts_.store(true, std::memory_order_relaxed);
+}
+
+FetchContacts ReplicaManager::take_fetch_contacts() {
+  has_fetch_contacts_.store(false, std::memory_order_relaxed);
+  return std::exchange(fetch_contacts_, {});
+}
+
 ImagePtr ReplicaManager::image() const {
   return loop_->is_current() && image_ ? node_->images().load(*image_) : node_->image();
 }

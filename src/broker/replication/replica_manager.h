@@ -2,6 +2,7 @@
 // memory and fetch sessions that they share. One for each loop, used only there.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <optional>
@@ -56,7 +57,12 @@ class ReplicaManager {
   [[nodiscard]] PartitionHost& partitions() { return partitions_; }
   [[nodiscard]] FetchSessionCache& fetch_sessions() { return fetch_sessions_; }
   [[nodiscard]] FollowerSessions& follower_sessions() { return follower_sessions_; }
-  [[nodiscard]] FetchContacts& fetch_contacts() { return fetch_contacts_; }
+  void note_fetch_contact(base::BrokerId broker, bool probing);
+  [[nodiscard]] FetchContacts take_fetch_contacts();
+  // It may be called on any loop.
+  [[nodiscard]] bool has_fetch_contacts() const {
+    return has_fetch_contacts_.load(std::memory_order_relaxed);
+  }
   [[nodiscard]] QuietPartitions& quiet_partitions() { return quiet_partitions_; }
   [[nodiscard]] FollowerReads& follower_reads() { return follower_reads_; }
   [[nodiscard]] ReplicaFetchers& fetchers() { return fetchers_; }
@@ -144,6 +150,7 @@ class ReplicaManager {
   FetchSessionCache fetch_sessions_;
   FollowerSessions follower_sessions_;
   FetchContacts fetch_contacts_;
+  std::atomic<bool> has_fetch_contacts_ = false;
   std::map<base::TopicPartition, const storage::DataDirectory*> wished_directories_;
   record::CodecContexts codec_contexts_;
   Allowance grown_;

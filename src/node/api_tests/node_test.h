@@ -1,5 +1,5 @@
-// A whole node on a simulated machine with two loops, and requests to it as its connections make
-// them: what the tests of the handlers run on. Called from outside the loops.
+// A whole node on a simulated machine, by default with two loops, and requests to it as its
+// connections make them: what the tests of the handlers run on. Called from outside the loops.
 #pragma once
 
 #include <map>
@@ -70,11 +70,12 @@ inline base::SharedBytes batch_of(const BatchSpec& spec) {
 
 class TestNode {
  public:
-  explicit TestNode(std::uint64_t seed = 1, const std::map<std::string, std::string>& settings = {})
+  explicit TestNode(std::uint64_t seed = 1, const std::map<std::string, std::string>& settings = {},
+                    std::size_t loops = 2)
       : world({.seed = seed,
                .log_level = base::LogLevel::kWarn,
                .on_log = [this](std::string_view line) { log.append(line) += '\n'; }}),
-        node(&world.add_node({.name = "server", .loops = 2})),
+        node(&world.add_node({.name = "server", .loops = loops})),
         broker(std::make_unique<Broker>(node->loops(), config(settings))) {
     run(format(node->loop(0), broker->config()));
     const auto started = run(broker->start());
@@ -156,18 +157,19 @@ class TestNode {
     return base::TopicIdPartition{.topic_id = found->id, .partition = base::PartitionIndex(index)};
   }
   [[nodiscard]] std::size_t loop_of_partition(const std::string& topic, std::int32_t index) const {
-    return loop_of(*id(topic, index), 2);
+    return loop_of(*id(topic, index), broker->shard_count());
   }
   // Null while it rests.
   [[nodiscard]] Partition* partition(const std::string& topic, std::int32_t index) const {
     const auto found = id(topic, index);
     if (!found) return nullptr;
-    return broker->shard(loop_of(*found, 2)).partitions().find_awake(*found);
+    return broker->shard(loop_of(*found, broker->shard_count())).partitions().find_awake(*found);
   }
   // Whether the partition's loop has heard of it.
   [[nodiscard]] bool holds(const std::string& topic, std::int32_t index) const {
     const auto found = id(topic, index);
-    return found && broker->shard(loop_of(*found, 2)).partitions().holds(*found);
+    return found &&
+           broker->shard(loop_of(*found, broker->shard_count())).partitions().holds(*found);
   }
   // As the first request to it does.
   void wake(const std::string& topic, std::int32_t index) {
@@ -178,7 +180,7 @@ class TestNode {
     };
     ASSERT_TRUE(world.run_until([&] { return holds(topic, index); }, 1min));
     const base::TopicIdPartition found = *id(topic, index);
-    const std::size_t loop = loop_of(found, 2);
+    const std::size_t loop = loop_of(found, broker->shard_count());
     PartitionHost& host = broker->shard(loop).partitions();
     ASSERT_TRUE(sim::run_task(world, node->loop(loop), Request::find(host, found)));
   }

@@ -1,9 +1,10 @@
-// Fetch by consumers: one call to each loop that holds some of the partitions, all at the same time
-// (fetch_poll.h). The first loop to return ends the poll; the others are then told to return what
-// they have. On a loop, partitions are read in the order of the request or session. The
-// quiet partitions of a session are left out; when one of them changes, the fetch begins again.
+// Fetch by consumers: one call to each loop that may have something new, all at the same time
+// (fetch_poll.h). Partitions that the consumer has read to their end are watched, and need no call
+// until they ring its bell (watched_partitions.h). The first loop that returns without resting ends
+// the poll; those that wait are then told to return what they have. On a loop, partitions are read
+// in the order of the request or session.
 #include <algorithm>
-#include <forward_list>
+#include <list>
 #include <memory>
 #include <optional>
 
@@ -46,17 +47,26 @@ struct FetchAnswer {
   base::TopicName topic;
   base::TopicId topic_id;
   PartitionData data;
-  // Of a partition that a loop has read to its end.
-  std::optional<std::pair<base::TopicIdPartition, std::size_t>> at_end_on;
+  // The rest is for a partition that a loop of this node holds.
+  base::TopicIdPartition id;
+  std::size_t loop = 0;
+  WatchedPartitions::Entry* watched = nullptr;
+  bool is_asked = false;  // it is due for a visit, or in one
+  bool rang = false;      // since that visit began: the watch that it leaves may be over already
 };
 
-// The partitions of one loop.
+// The partitions of one visit to a loop.
 struct Group {
-  std::size_t loop = 0;
+  Group(std::size_t on, AnswerBudget& budget) : loop(on), hold(budget) {}
+
+  std::size_t loop;
   base::ReusedVector<FetchItem> items;
   std::size_t bytes_asked = 0;
+  AnswerBudget::Hold hold;
+  FetchPoll::Visit visit;
   bool answered = false;
 };
+using Groups = std::list<Group, base::ReusedAllocator<Group>>;
 
 // The memory that a fetch waits for, before it tries again: for the first of its partitions that
 // has lacked some. If any loop could use it, the quickest would starve the others.
@@ -66,65 +76,84 @@ struct BatchWanted {
   std::size_t position = 0;
 };
 
-rt::Task<> end_here(ApiContext& shard, std::shared_ptr<FetchPoll> poll) {
-  poll->end(shard.loop().index());
+rt::Task<> end_here(FetchPoll::Visit* visit) {
+  if (visit->parked != nullptr) visit->parked->set();
   co_return;
+}
+
+ConsumerKind kind_of(ApiContext& shard, const RequestContext& context,
+                     const wire::FetchRequest& request) {
+  ConsumerKind kind{.committed = request.isolation_level == kReadCommitted,
+                    .from_followers = context.api_version >= kFetchRackVersion &&
+                                      shard.replicas().serves_from_followers(),
+                    .debugging = request.replica_id == kDebuggingReplica ||
+                                 request.replica_state.replica_id == kDebuggingReplica,
+                    .for_link = shard.replicas().read_policy().copies_log(context.client_id)};
+  if (kind.from_followers || !context.listener->routed) kind.rack = request.rack_id;
+  return kind;
+}
+
+std::size_t bytes_within(std::int32_t asked, std::size_t most) {
+  return std::min(static_cast<std::size_t>(std::max(asked, 0)), most);
 }
 
 class FetchOperation {
  public:
   FetchOperation(ApiContext& shard, const RequestContext& context,
                  const wire::FetchRequest& request, FetchPlan plan, base::Instant began)
-      : shard_(shard), token_(context.peer_gone), plan_(std::move(plan)), first_(shard.loop()) {
-    const auto max_of_config = static_cast<std::size_t>(shard.broker().config().fetch.bytes_max);
-    bytes_max_ = std::min(static_cast<std::size_t>(std::max(request.max_bytes, 0)), max_of_config);
-    bytes_min_ = std::min(static_cast<std::size_t>(std::max(request.min_bytes, 0)), bytes_max_);
-    committed_ = request.isolation_level == kReadCommitted;
-    from_followers_ =
-        context.api_version >= kFetchRackVersion && shard.replicas().serves_from_followers();
-    if (from_followers_ || !context.listener->routed) rack_ = request.rack_id;
-    debugging_ = request.replica_id == kDebuggingReplica ||
-                 request.replica_state.replica_id == kDebuggingReplica;
-    for_link_ = shard.replicas().read_policy().copies_log(context.client_id);
-    const ImagePtr image = shard.image();
-    resolved_by_ = image;
+      : shard_(shard),
+        context_(context),
+        token_(context.peer_gone),
+        plan_(std::move(plan)),
+        consumer_(kind_of(shard, context, request)),
+        bytes_max_(bytes_within(request.max_bytes,
+                                static_cast<std::size_t>(shard.broker().config().fetch.bytes_max))),
+        poll_(bytes_within(request.min_bytes, bytes_max_)),
+        returned_(shard.loop()) {
+    resolved_by_ = shard.image();
     items_.reserve(plan_.targets.size());
-    const ResidencyGate gate(shard, context, *image);
-    bool failed = false;
-    for (const FetchTarget& target : plan_.targets) {
-      failed = !resolve(*image, context, gate, target) || failed;
-    }
-    for (const auto& [loop, partitions] : plan_.quiet) group_of(loop);
+    due_.reserve(plan_.targets.size());
+    const bool failed = !resolve_new_targets();
+    choose_watched();
     const auto wait = std::max(request.max_wait_ms, base::Milliseconds32(0));
-    const bool waits = !failed && !shard.parks_too_many();
-    may_wait_ = waits;
-    deadline_ = waits ? began + wait : shard.loop().now();
-    if (!failed && !waits) wait_refused_ = wait;
+    may_wait_ = !failed && !shard.parks_too_many();
+    deadline_ = may_wait_ ? began + wait : shard.loop().now();
+    if (!failed && !may_wait_) wait_refused_ = wait;
   }
 
   // With `granted` it has waited for memory already, and waits for nothing else.
   rt::Task<> run(std::optional<BatchWanted> granted, bool sends_files) {
-    sends_files_ = sends_files && !for_link_;
-    if (groups_.empty()) co_return;
+    sends_files_ = sends_files && !consumer_.for_link;
+    if (due_.empty() && watched_ == nullptr) co_return;
     granted_ = granted;
     if (granted) deadline_ = shard_.loop().now();
-    auto poll = std::allocate_shared<FetchPoll>(base::ReusedAllocator<FetchPoll>(),
-                                                shard_.broker().shard_count(), bytes_min_);
-    if (groups_.size() == 1 && groups_.front().loop == shard_.loop().index()) {
-      Group& group = groups_.front();
-      keep(group, *poll,
-           co_await fetch_here(shard_, std::move(group.items), terms_of(group), poll, token_));
-      co_return settle(*poll);
+    over_ = complete_ = poll_.add(0);
+    take_rings();
+    auto fresh = group_due();
+    if (watched_ == nullptr && groups_.size() == 1 && fresh->loop == shard_.loop().index()) {
+      keep(*fresh, co_await fetch_here(shard_, std::move(fresh->items), terms_of(*fresh), &poll_,
+                                       &fresh->visit, token_));
+      co_return settle();
     }
     rt::Scope scope(shard_.loop());
     rt::Bill* bill = co_await rt::CurrentBill();
-    for (Group& group : groups_) scope.spawn(fetch_on(group, poll).billed_to(bill));
-    co_await first_.wait(token_);
-    for (const Group& group : groups_) {
-      if (!group.answered) scope.spawn(end_on(group.loop, poll));
+    for (;;) {
+      for (; fresh != groups_.end(); ++fresh, ++visiting_) {
+        scope.spawn(fetch_on(&*fresh, terms_of(*fresh)).billed_to(bill));
+      }
+      const bool listens = watched_ != nullptr && shard_.loop().now() < deadline_;
+      if (over_ || (visiting_ == 0 && !listens)) break;
+      if (!co_await wait_for_news(listens) || over_) break;
+      groups_.remove_if([](const Group& group) { return group.answered; });
+      if (listens) take_rings();
+      fresh = group_due();
+    }
+    for (Group& group : groups_) {
+      group.visit.ended = true;
+      if (!group.answered && group.visit.parks) scope.spawn(end_on(&group));
     }
     co_await scope.join();
-    settle(*poll);
+    settle();
     keep_within(bytes_max_);
   }
 
@@ -147,25 +176,27 @@ class FetchOperation {
     }
   }
 
-  // Tells the session which of its quiet partitions have changed. Returns the plan of another try
-  // when there is nothing to respond with without them, or without more memory.
-  [[nodiscard]] std::optional<FetchPlan> wake_changed() {
-    FetchSession* session = shard_.fetch_sessions().find(plan_.incremental);
-    const bool wakes = session != nullptr && !changed_.empty();
-    if (!wakes && !(wanted_ && !token_.stop_requested())) return std::nullopt;
-    if (wakes) {
-      for (const SessionPlace& place : changed_) session->wake(place);
-    }
+  // Returns the plan of another try when there is nothing to respond with without more memory.
+  [[nodiscard]] std::optional<FetchPlan> plan_of_next_try() {
+    if (!wanted_ || token_.stop_requested()) return std::nullopt;
     // Errors, and records behind the wanted batch, do not count: they could keep it out for ever.
-    const bool wants = wanted_ && !token_.stop_requested();
-    for (std::size_t i = 0; i < (wants ? wanted_->position : items_.size()); ++i) {
+    for (std::size_t i = 0; i < wanted_->position; ++i) {
       const PartitionData& data = items_[i].data;
-      if (!wants && data.error_code != wire::ErrorCode::kNone) return std::nullopt;
       if (data.records && !data.records->empty()) return std::nullopt;
     }
-    FetchPlan again = std::move(plan_);
-    if (wakes) again.targets = session->targets();
-    return again;
+    return std::move(plan_);
+  }
+
+  // The client knows all of the item: the session's next fetches need not even look at it.
+  void let_rest(FetchSession& session, std::size_t position) {
+    WatchedPartitions::Entry* entry = items_[position].watched;
+    const FetchTarget& target = plan_.targets[position];
+    if (!plan_.leaves_out_quiet || session.watched() != watched_ || entry == nullptr ||
+        !entry->is_quiet_at(target.position())) {
+      return;
+    }
+    entry->place = session.key_of(target.topic, target.topic_id, target.partition);
+    session.let_rest(entry->place);
   }
 
   [[nodiscard]] const FetchPlan& plan() const { return plan_; }
@@ -178,7 +209,17 @@ class FetchOperation {
   [[nodiscard]] base::Milliseconds32 pause() const { return pause_; }
 
  private:
-  // False when the item's answer is an error already.
+  // Gives each target its item. False when one of them has an error already.
+  [[nodiscard]] bool resolve_new_targets() {
+    const ImagePtr image = shard_.image();
+    const ResidencyGate gate(shard_, context_, *image);
+    bool resolved = true;
+    while (items_.size() < plan_.targets.size()) {
+      resolved = resolve(*image, context_, gate, plan_.targets[items_.size()]) && resolved;
+    }
+    return resolved;
+  }
+
   bool resolve(const metadata::Image& image, const RequestContext& context,
                const ResidencyGate& gate, const FetchTarget& target) {
     FetchAnswer& item = items_.emplace_back();
@@ -209,7 +250,9 @@ class FetchOperation {
     const base::TopicIdPartition id{.topic_id = found.topic->id, .partition = target.partition};
     const Route route = route_of(*partition, id, shard_.node_id(), shard_.broker().shard_count());
     if (const auto* here = std::get_if<LoopRoute>(&route)) {
-      add_to_group(here->loop, target, id);
+      item.id = id;
+      item.loop = here->loop;
+      make_due(items_.size() - 1);
       return true;
     }
     item.data.current_leader.leader_id = partition->leader;
@@ -217,66 +260,165 @@ class FetchOperation {
     return refuse(wire::ErrorCode::kNotLeaderOrFollower);
   }
 
-  Group* group_of(std::size_t loop) {
-    const auto group = std::ranges::find(groups_, loop, &Group::loop);
-    return group != groups_.end() ? &*group : &groups_.emplace_back(Group{.loop = loop});
+  void make_due(std::size_t position) {
+    items_[position].is_asked = true;
+    due_.push_back(position);
   }
 
-  void add_to_group(std::size_t loop, const FetchTarget& target, const base::TopicIdPartition& id) {
-    Group* group = group_of(loop);
+  // A few partitions on one loop hear sooner of a record if the fetch waits on that loop.
+  void choose_watched() {
+    const auto is_elsewhere = [this](std::size_t position) {
+      return items_[position].loop != items_[due_.front()].loop;
+    };
+    const bool is_large = plan_.leaves_out_quiet || due_.size() >= kQuietSessionPartitionsMin;
+    if (!is_large && std::ranges::none_of(due_, is_elsewhere)) return;
+    if (plan_.watched == nullptr) {
+      plan_.watched =
+          shard_.fetch_sessions().watched_for(context_.peer, due_.size(), shard_.loop().now());
+    }
+    if (plan_.watched == nullptr) return;
+    watched_ = plan_.watched.get();
+    number_ = watched_->begin_fetch(consumer_);
+    if (std::ranges::all_of(due_, [this](std::size_t position) { return enter(position); })) return;
+    // Only a full fetch can name a partition twice.
+    ASSERT(!plan_.leaves_out_quiet);
+    watched_ = nullptr;
+    for (FetchAnswer& item : items_) item.watched = nullptr;
+  }
+
+  // False when the fetch has that partition already.
+  bool enter(std::size_t position) {
+    WatchedPartitions::Entry& entry = watched_->entry_of(items_[position].id);
+    if (std::exchange(entry.fetch, number_) == number_) return false;
+    entry.position = position;
+    items_[position].watched = &entry;
+    return true;
+  }
+
+  // Makes the partitions due that have changed.
+  void take_rings() {
+    if (watched_ == nullptr) return;
+    for (const base::TopicIdPartition& id : watched_->bell()->take()) {
+      WatchedPartitions::Entry& entry = watched_->entry_of(id);
+      const bool was_quiet = std::exchange(entry.quiet, false);
+      if (entry.fetch != number_) {
+        if (was_quiet && plan_.leaves_out_quiet) wake(entry.place);
+      } else if (items_[entry.position].is_asked) {
+        items_[entry.position].rang = true;
+      } else {
+        make_due(entry.position);
+      }
+    }
+    if (items_.size() == plan_.targets.size()) return;
+    const std::size_t known = due_.size();
+    if (!resolve_new_targets()) over_ = complete_ = true;
+    for (std::size_t i = known; i < due_.size(); ++i) enter(due_[i]);
+  }
+
+  void wake(const SessionPlace& place) {
+    FetchSession* session = shard_.fetch_sessions().find(plan_.incremental);
+    if (session == nullptr || session->watched() != watched_) {
+      over_ = true;  // The client's next fetch hears of it.
+    } else if (const FetchTarget* target = session->wake(place)) {
+      plan_.targets.push_back(*target);
+    }
+  }
+
+  // Answers the due items that are quiet, and puts the others into new groups. Returns the first.
+  [[nodiscard]] Groups::iterator group_due() {
+    Groups fresh;
+    bytes_asked_ = 0;
+    std::ranges::sort(due_);
+    for (const std::size_t position : due_) {
+      FetchAnswer& item = items_[position];
+      const FetchTarget& target = plan_.targets[position];
+      item.rang = false;
+      if (item.watched != nullptr && item.watched->is_quiet_at(target.position())) {
+        answer_quiet(item);
+        continue;
+      }
+      if (item.watched != nullptr) item.watched->quiet = false;
+      const auto found = std::ranges::find(fresh, item.loop, &Group::loop);
+      add_to(found != fresh.end() ? *found : fresh.emplace_back(item.loop, shard_.answer_budget()),
+             position);
+    }
+    due_.clear();
+    bytes_left_ = bytes_max_ - std::min(bytes_max_, poll_.bytes());
+    const auto first = fresh.empty() ? groups_.end() : fresh.begin();
+    groups_.splice(groups_.end(), fresh);
+    return first;
+  }
+
+  void answer_quiet(FetchAnswer& item) const {
+    item.is_asked = false;
+    item.data.high_watermark = item.watched->high_watermark;
+    item.data.last_stable_offset = item.watched->last_stable_offset;
+    item.data.log_start_offset = item.watched->log_start_offset;
+    item.data.aborted_transactions.reset();
+    if (consumer_.committed) item.data.aborted_transactions.emplace();
+    item.data.records.emplace();
+  }
+
+  void add_to(Group& group, std::size_t position) {
+    const FetchTarget& target = plan_.targets[position];
     const auto asked = static_cast<std::size_t>(std::max(target.bytes_max, 0));
-    group->bytes_asked += asked;
+    group.bytes_asked += asked;
     bytes_asked_ += asked;
-    group->items.reserve(plan_.targets.size() / shard_.broker().shard_count() + 1);
-    group->items.push_back({.position = items_.size() - 1,
-                            .id = id,
-                            .current_leader_epoch = target.current_leader_epoch,
-                            .last_fetched_epoch = target.last_fetched_epoch,
-                            .next_offset = target.fetch_offset,
-                            .bytes_left = asked});
+    group.items.reserve(due_.size() / shard_.broker().shard_count() + 1);
+    group.items.push_back({.position = position,
+                           .id = items_[position].id,
+                           .current_leader_epoch = target.current_leader_epoch,
+                           .last_fetched_epoch = target.last_fetched_epoch,
+                           .next_offset = target.fetch_offset,
+                           .bytes_left = asked});
   }
 
-  // All loops read at the same time. When the limit of the whole answer is less than what the
-  // partitions may bring together, each loop gets its part of it.
-  [[nodiscard]] FetchTerms terms_of(const Group& group) {
-    std::size_t bytes_max = bytes_max_;
-    if (bytes_asked_ > bytes_max_) {
+  // The new groups read at the same time. When the limit of the whole answer is less than what
+  // their partitions may bring together, each gets its part of it.
+  [[nodiscard]] FetchTerms terms_of(Group& group) const {
+    std::size_t bytes_max = bytes_left_;
+    if (bytes_asked_ > bytes_left_) {
       const double part =
           static_cast<double>(group.bytes_asked) / static_cast<double>(bytes_asked_);
-      bytes_max = static_cast<std::size_t>(static_cast<double>(bytes_max_) * part);
+      bytes_max = static_cast<std::size_t>(static_cast<double>(bytes_left_) * part);
     }
-    FetchTerms terms{.deadline = deadline_,
-                     .may_wait = may_wait_ && !granted_,
-                     .bytes_max = bytes_max,
-                     .hold = &holds_.emplace_front(shard_.answer_budget()),
-                     .committed = committed_,
-                     .from_followers = from_followers_,
-                     .rack = rack_,
-                     .debugging = debugging_,
-                     .for_link = for_link_,
-                     .sends_files = sends_files_};
-    if (granted_ && granted_->loop == group.loop) terms.granted_bytes = granted_->bytes;
-    if (const auto quiet = plan_.quiet.find(group.loop); quiet != plan_.quiet.end()) {
-      terms.lease = plan_.lease;
-      terms.newly_quiet.swap(quiet->second);
-    }
-    return terms;
+    return {.deadline = deadline_,
+            .may_wait = may_wait_ && !granted_,
+            .bytes_max = bytes_max,
+            .hold = &group.hold,
+            .granted_bytes = granted_ && granted_->loop == group.loop ? granted_->bytes : 0,
+            .consumer = &consumer_,
+            .sends_files = sends_files_,
+            .bell = watched_ == nullptr ? nullptr : &watched_->bell()};
   }
 
-  rt::Task<> fetch_on(Group& group, std::shared_ptr<FetchPoll> poll) {
-    ApiContext& target = shard_.broker().shard(group.loop);
-    const rt::StopToken token = &target == &shard_ ? token_ : rt::StopToken{};
-    keep(group, *poll,
-         co_await rt::call(
-             shard_.loop(), target.loop(),
-             fetch_here(target, std::move(group.items), terms_of(group), poll, token)));
-    group.answered = true;
-    first_.set();
+  // Until a visit returns or the bell rings. False when the client has left. A loop that is visited
+  // keeps the deadline itself.
+  rt::Task<bool> wait_for_news(bool listens) {
+    if (!listens) co_return co_await returned_.wait(token_);
+    rt::Loop& loop = shard_.loop();
+    const bool is_idle = visiting_ == 0;
+    const base::Instant since = loop.now();
+    const bool woken = co_await watched_->bell()->wait(&loop, &returned_,
+                                                       is_idle ? deadline_ : base::kNever, token_);
+    if (is_idle) waited_ += loop.now() - since;
+    co_return woken;
   }
 
-  rt::Task<> end_on(std::size_t loop, std::shared_ptr<FetchPoll> poll) {
-    ApiContext& target = shard_.broker().shard(loop);
-    co_await rt::call(shard_.loop(), target.loop(), end_here(target, std::move(poll)));
+  rt::Task<> fetch_on(Group* group, FetchTerms terms) {
+    ApiContext& target = shard_.broker().shard(group->loop);
+    keep(*group, co_await rt::call(shard_.loop(), target.loop(),
+                                   fetch_here(target, std::move(group->items), terms, &poll_,
+                                              &group->visit, {})));
+    group->answered = true;
+    --visiting_;
+    over_ = over_ || !group->visit.rests;
+    returned_.notify_all();
+  }
+
+  rt::Task<> end_on(Group* group) {
+    ApiContext& target = shard_.broker().shard(group->loop);
+    co_await rt::call(shard_.loop(), target.loop(), end_here(&group->visit));
   }
 
   // Each loop may have brought one batch beyond the limit. Clients have room for one in all
@@ -293,57 +435,64 @@ class FetchOperation {
   }
 
   // When all loops have returned.
-  void settle(FetchPoll& poll) {
-    bool complete = false;
-    for (const Group& group : groups_) {
-      const FetchPoll::Place& place = poll.place(group.loop);
-      waited_ = std::max(waited_, place.waited);
-      complete = complete || place.complete;
-      changed_.insert(changed_.end(), place.changed.begin(), place.changed.end());
-    }
-    if (complete && waited_ > base::Duration::zero()) shard_.loop().count_reader_woken();
-    if (complete || wait_refused_.count() == 0) return;
+  void settle() {
+    if (complete_ && waited_ > base::Duration::zero()) shard_.loop().count_reader_woken();
+    if (complete_ || wait_refused_.count() == 0) return;
     pause_ = std::min(wait_refused_, kPauseMax);
     shard_.tell_parks_too_many();
   }
 
-  void keep(const Group& group, FetchPoll& poll, base::ReusedVector<FetchItem> items) {
-    const bool starved = poll.place(group.loop).starved && !granted_;
+  void keep(const Group& group, base::ReusedVector<FetchItem> items) {
+    waited_ = std::max(waited_, group.visit.waited);
+    complete_ = complete_ || group.visit.complete;
+    const bool starved = group.visit.starved && !granted_;
     for (FetchItem& item : items) {
       const bool read_nothing = !item.data.records || item.data.records->empty();
-      if (read_nothing && !item.full) items_[item.position].at_end_on.emplace(item.id, group.loop);
       const bool lacks = item.withheld_bytes > 0 || (starved && read_nothing && item.full);
       if (lacks && (!wanted_ || item.position < wanted_->position)) {
         wanted_ = {.bytes = item.withheld_bytes, .loop = group.loop, .position = item.position};
       }
+      FetchAnswer& answer = items_[item.position];
+      answer.is_asked = false;
+      if (answer.rang) {
+        make_due(item.position);
+      } else if (item.watched_at && answer.watched != nullptr) {
+        answer.watched->quiet = true;
+        answer.watched->end = *item.watched_at;
+        answer.watched->high_watermark = item.data.high_watermark;
+        answer.watched->last_stable_offset = item.data.last_stable_offset;
+        answer.watched->log_start_offset = item.data.log_start_offset;
+      }
       item.data.partition_index = item.id.partition;
-      items_[item.position].data = std::move(item.data);
+      answer.data = std::move(item.data);
     }
   }
 
   ApiContext& shard_;
+  const RequestContext& context_;
   rt::StopToken token_;  // the client has left
   FetchPlan plan_;
+  ConsumerKind consumer_;
+  std::size_t bytes_max_;
+  FetchPoll poll_;
   std::weak_ptr<const metadata::Image> resolved_by_;
+  WatchedPartitions* watched_ = nullptr;  // the plan's, if this fetch uses them
+  std::uint64_t number_ = 0;              // of this fetch, for them
   base::Instant deadline_;
-  std::size_t bytes_max_ = 0;
-  std::size_t bytes_min_ = 0;
+  // For the newest groups together.
+  std::size_t bytes_left_ = 0;
   std::size_t bytes_asked_ = 0;
   bool may_wait_ = false;
-  bool committed_ = false;
-  bool from_followers_ = false;
-  bool debugging_ = false;
-  bool for_link_ = false;
   bool sends_files_ = false;
-  std::string rack_;
-  base::ReusedVector<FetchAnswer> items_;
-  base::ReusedVector<Group>
-      groups_;  // in the order in which the request first names one of their items
-  base::ReusedVector<SessionPlace> changed_;
-  std::forward_list<AnswerBudget::Hold, base::ReusedAllocator<AnswerBudget::Hold>> holds_;
+  bool over_ = false;                      // nothing more is waited for
+  bool complete_ = false;                  // and that is not for lack of time
+  base::ReusedVector<FetchAnswer> items_;  // one for each of the plan's targets
+  base::ReusedVector<std::size_t> due_;    // positions in them
+  Groups groups_;
+  std::size_t visiting_ = 0;  // groups that have not answered
   std::optional<BatchWanted> granted_;
   std::optional<BatchWanted> wanted_;
-  rt::Event first_;  // a loop has answered
+  rt::Signal returned_;  // a group has answered
   base::Duration waited_{0};
   base::Milliseconds32 wait_refused_{0};
   base::Milliseconds32 pause_{0};
@@ -387,7 +536,8 @@ wire::FetchResponse response_of(ApiContext& shard, const RequestContext& context
   LeaderHints hints(*image, context.listener->name);
   const std::int32_t incremental = operation.plan().incremental;
   FetchSession* session = incremental == 0 ? nullptr : shard.fetch_sessions().find(incremental);
-  for (FetchAnswer& item : operation.items()) {
+  for (std::size_t position = 0; position < operation.items().size(); ++position) {
+    FetchAnswer& item = operation.items()[position];
     if (context.api_version < kFetchStorageErrorVersion &&
         item.data.error_code == wire::ErrorCode::kKafkaStorageError) {
       item.data.error_code = wire::ErrorCode::kNotLeaderOrFollower;
@@ -401,8 +551,8 @@ wire::FetchResponse response_of(ApiContext& shard, const RequestContext& context
     const bool news = session == nullptr || session->is_news(item.topic, item.topic_id, item.data);
     if (news) {
       add_to(response, item, std::move(item.data));
-    } else if (item.at_end_on) {
-      session->let_rest(item.topic, item.topic_id, item.at_end_on->first, item.at_end_on->second);
+    } else {
+      operation.let_rest(*session, position);
     }
   }
   response.session_id = incremental;
@@ -492,7 +642,7 @@ rt::Task<wire::FetchResponse> handle_fetch(ApiContext& shard, RequestContext con
   const bool sends_files = context.relayed == nullptr && recipient != nullptr &&
                            recipient->pace == Recipient::Pace::kPrompt;
   std::optional<FetchOperation> last;
-  for (std::optional next = std::move(*plan); next; next = last->wake_changed()) {
+  for (std::optional next = std::move(*plan); next; next = last->plan_of_next_try()) {
     AnswerBudget::Hold turn(shard.answer_budget());
     std::optional<BatchWanted> wanted = last ? last->wanted() : std::nullopt;
     last.reset();  // Nobody may hold memory while waiting for more.

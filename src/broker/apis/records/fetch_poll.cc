@@ -77,6 +77,7 @@ class LoopReads {
       : shard_(shard),
         items_(items),
         terms_(terms),
+        consumer_(*terms.consumer),
         hold_(*terms.hold),
         bytes_left_(terms.bytes_max),
         weight_max_(hold_.budget().fetch_bytes_max(most_asked(items))),
@@ -109,7 +110,7 @@ class LoopReads {
       }
       const std::uint32_t arrivals = partition->downloads_ended();
       ReadPolicy& policy = shard_.replicas().read_policy();
-      const bool turned = !terms_.for_link && policy.decides(*partition, terms.position);
+      const bool turned = !consumer_.for_link && policy.decides(*partition, terms.position);
       auto outcome = turned ? std::nullopt : partition->try_read(terms);
       if (!outcome) {
         hold_memory_for(terms);
@@ -120,7 +121,7 @@ class LoopReads {
         outcome = co_await read_withheld(item.id, terms, outcome->withheld_bytes);
         partition = shard_.partitions().find(item.id);
       }
-      if (terms_.for_link) end_before_wanted(partition, *outcome);
+      if (consumer_.for_link) end_before_wanted(partition, *outcome);
       if (hides_empty_batches(partition, item, *outcome)) [[unlikely]] {
         co_await read_past_empty(item.id, terms, &*outcome);
       }
@@ -152,16 +153,23 @@ class LoopReads {
     return true;
   }
 
-  // The quiet partitions of the session; null when it has none on this loop.
-  [[nodiscard]] QuietSlice* watch_quiet() const {
-    if (terms_.lease == nullptr) return nullptr;
-    QuietSlice& slice = shard_.replicas().quiet_partitions().slice_of(terms_.lease);
-    for (const QuietPartition& quiet : terms_.newly_quiet) {
-      Partition* partition = shard_.partitions().find(quiet.id);
-      slice.watch(quiet.place,
-                  partition != nullptr && is_as_told(*partition, quiet) ? partition : nullptr);
+  // The bell can do all the waiting.
+  [[nodiscard]] bool may_rest() const {
+    const auto is_at_end = [this](const FetchItem& item) { return at_end(item) != nullptr; };
+    return terms_.bell != nullptr && nothing_read_ && std::ranges::all_of(items_, is_at_end);
+  }
+
+  void leave_watches() {
+    if (terms_.bell == nullptr) return;
+    QuietSlice& slice = shard_.replicas().quiet_partitions().slice_of(*terms_.bell);
+    for (FetchItem& item : items_) {
+      Partition* partition = at_end(item);
+      if (partition == nullptr) continue;
+      slice.watch(*partition);
+      item.watched_at = {.current_leader_epoch = item.current_leader_epoch,
+                         .fetch_offset = item.next_offset,
+                         .last_fetched_epoch = last_fetched_epoch(item)};
     }
-    return &slice;
   }
 
  private:
@@ -178,7 +186,7 @@ class LoopReads {
   // panics at two in a row, and neither it nor KafkaJS gets past a response that has no others.
   [[nodiscard]] bool hides_empty_batches(const Partition* partition, const FetchItem& item,
                                          const ReadOutcome& outcome) const {
-    if (terms_.for_link || terms_.debugging || outcome.records.empty()) return false;
+    if (consumer_.for_link || consumer_.debugging || outcome.records.empty()) return false;
     const storage::Log* log = partition == nullptr ? nullptr : partition->log();
     return log != nullptr && item.next_offset < log->compacted_upto() &&
            has_empty_batch(outcome.records);
@@ -218,35 +226,50 @@ class LoopReads {
     return partition.check_read(item.current_leader_epoch,
                                 leader_only(partition, item.current_leader_epoch)) !=
                wire::ErrorCode::kNone ||
-           partition.readable_end(terms_.committed) <= item.next_offset;
+           partition.readable_end(consumer_.committed) <= item.next_offset;
   }
 
-  [[nodiscard]] bool is_as_told(const Partition& partition, const QuietPartition& quiet) const {
-    return partition.check_read(quiet.current_leader_epoch,
-                                leader_only(partition, quiet.current_leader_epoch)) ==
-               wire::ErrorCode::kNone &&
-           partition.readable_end(terms_.committed) <= quiet.fetch_offset &&
-           partition.readable_end(false) == quiet.high_watermark &&
-           partition.replica()->log_start() == quiet.log_start_offset;
+  // The item's partition, if a further read would yield the same offsets and no records, and only a
+  // change that wakes its watches can alter that. An offset beyond the high watermark may go out of
+  // range without one.
+  [[nodiscard]] Partition* at_end(const FetchItem& item) const {
+    const wire::FetchResponse::PartitionData& data = item.data;
+    if (item.full || data.error_code != wire::ErrorCode::kNone ||
+        data.diverging_epoch.end_offset != base::kNoOffset ||
+        data.preferred_read_replica != base::kNoBroker || item.next_offset > data.high_watermark) {
+      return nullptr;
+    }
+    Partition* partition = shard_.partitions().find(item.id);
+    if (partition == nullptr) return nullptr;
+    const replica::FetchPosition position = read_terms(*partition, item).position;
+    const bool is_as_read = partition->check_read(item.current_leader_epoch,
+                                                  position.leader_only) == wire::ErrorCode::kNone &&
+                            partition->readable_end(consumer_.committed) <= item.next_offset &&
+                            partition->readable_end(false) == data.high_watermark &&
+                            partition->replica()->log_start() == data.log_start_offset;
+    if (!is_as_read) return nullptr;
+    const bool turned =
+        !consumer_.for_link && shard_.replicas().read_policy().decides(*partition, position);
+    return turned ? nullptr : partition;
   }
 
   // A consumer with a rack that knows the leader's epoch was sent here, perhaps by a selector that
   // this broker lacks. Any other has missed a change of leader, and would stay on a follower that
   // learns late of new records.
   [[nodiscard]] bool leader_only(const Partition& partition, base::LeaderEpoch told) const {
-    const bool was_sent = !terms_.rack.empty() && told != base::kNoLeaderEpoch;
-    if (terms_.debugging || was_sent) return !partition.as_follower().in_isr();
-    return !terms_.from_followers || !partition.as_follower().serves_consumers();
+    const bool was_sent = !consumer_.rack.empty() && told != base::kNoLeaderEpoch;
+    if (consumer_.debugging || was_sent) return !partition.as_follower().in_isr();
+    return !consumer_.from_followers || !partition.as_follower().serves_consumers();
   }
 
   // Sends the consumer to a replica in its own rack (KIP-392).
   bool redirects(const Partition& partition, FetchItem& item) {
-    if (!terms_.from_followers ||
+    if (!consumer_.from_followers ||
         partition.check_read(item.current_leader_epoch) != wire::ErrorCode::kNone) {
       return false;
     }
     item.data.preferred_read_replica =
-        partition.as_leader().replica_in_rack(terms_.rack, item.next_offset);
+        partition.as_leader().replica_in_rack(consumer_.rack, item.next_offset);
     if (item.data.preferred_read_replica == base::kNoBroker) return false;
     item.data.high_watermark = partition.readable_end(false);
     item.data.last_stable_offset = partition.readable_end(true);
@@ -261,20 +284,20 @@ class LoopReads {
     const std::size_t room = weight_max_ - std::min(weight_max_, weight_.bytes());
     return {.position = {.fetch_offset = item.next_offset,
                          .current_leader_epoch = item.current_leader_epoch,
-                         // Where the read goes on it follows what this log has just said.
-                         .last_fetched_epoch =
-                             has_records(item) ? base::kNoLeaderEpoch : item.last_fetched_epoch,
+                         .last_fetched_epoch = last_fetched_epoch(item),
                          .leader_only = leader_only(partition, item.current_leader_epoch),
-                         .isolation = terms_.committed ? replica::Isolation::kCommitted
-                                                       : replica::Isolation::kHighWatermark},
+                         .isolation = consumer_.committed ? replica::Isolation::kCommitted
+                                                          : replica::Isolation::kHighWatermark},
             .bytes_max = std::min({item.bytes_left, bytes_left_, room}),
             .at_least_one_batch = nothing_read_,
             .first_bytes_max = first_bytes_max_,
             .waits_for_tier = false};
   }
 
-  [[nodiscard]] static bool has_records(const FetchItem& item) {
-    return item.data.records && !item.data.records->empty();
+  // Where the read goes on it follows what this log has just said.
+  [[nodiscard]] static base::LeaderEpoch last_fetched_epoch(const FetchItem& item) {
+    const bool has_records = item.data.records && !item.data.records->empty();
+    return has_records ? base::kNoLeaderEpoch : item.last_fetched_epoch;
   }
 
   std::size_t take(FetchItem& item, const ReadTerms& terms, ReadOutcome& outcome) {
@@ -320,12 +343,13 @@ class LoopReads {
     }
     if (item.awaits_tier) return item.awaits_tier != partition->downloads_ended();
     return !item.full &&
-           partition->readable_end(terms_.committed) > std::max(item.next_offset, item.seen_end);
+           partition->readable_end(consumer_.committed) > std::max(item.next_offset, item.seen_end);
   }
 
   ApiContext& shard_;
   base::ReusedVector<FetchItem>& items_;
   const FetchTerms& terms_;
+  const ConsumerKind& consumer_;
   AnswerBudget::Hold& hold_;
   std::size_t bytes_left_;
   std::size_t weight_max_;
@@ -343,18 +367,16 @@ class LoopReads {
 
 rt::Task<base::ReusedVector<FetchItem>> fetch_here(ApiContext& shard,
                                                    base::ReusedVector<FetchItem> items,
-                                                   FetchTerms terms,
-                                                   std::shared_ptr<FetchPoll> poll,
-                                                   rt::StopToken token) {
+                                                   FetchTerms terms, FetchPoll* poll,
+                                                   FetchPoll::Visit* visit, rt::StopToken token) {
   LoopReads reads(shard, items, terms);
-  FetchPoll::Place& place = poll->place(shard.loop().index());
-  QuietSlice* quiet = reads.watch_quiet();
   shard.log_store().reader_came();
   const base::Instant began = shard.loop().now();
   for (;;) {
     const std::size_t found = co_await reads.read();
-    place.complete = poll->add(found) || reads.urgent();
-    if (place.complete || place.ended || (quiet != nullptr && quiet->has_changed())) break;
+    visit->complete = poll->add(found) || reads.urgent();
+    visit->rests = !visit->complete && reads.may_rest();
+    if (visit->complete || visit->rests) break;
     base::Instant deadline = terms.deadline;
     // Else a client that waits for nothing would ask again and again during a download.
     if (const RemoteStorage* remote = shard.replicas().remote_storage();
@@ -362,21 +384,21 @@ rt::Task<base::ReusedVector<FetchItem>> fetch_here(ApiContext& shard,
       deadline = std::max(deadline, began + remote->fetch_wait());
     }
     if (shard.loop().now() >= deadline) break;
+    visit->parks = true;
+    if (visit->ended) break;
     rt::TimedEvent event(shard.loop(), deadline);
     FetchWatches watches;
     if (!reads.watch(event, watches)) continue;
-    place.parked = &event;
+    visit->parked = &event;
     const base::Instant parked_at = shard.loop().now();
-    if (quiet != nullptr) quiet->wait_with(event);
     const bool woken = co_await event.wait(token);
-    if (quiet != nullptr) quiet->stop_waiting(event);
-    place.waited += shard.loop().now() - parked_at;
-    place.parked = nullptr;
+    visit->waited += shard.loop().now() - parked_at;
+    visit->parked = nullptr;
     if (!woken || !event.happened()) break;
   }
   shard.log_store().reader_left();
-  place.starved = reads.starved();
-  if (quiet != nullptr) place.changed = quiet->take_changed();
+  visit->starved = reads.starved();
+  reads.leave_watches();
   co_return items;
 }
 

@@ -2,16 +2,15 @@
 // all loops together have less than min_bytes, parks and reads on when one of its partitions has
 // more. What was read stays in the answer, so nothing is read twice, and the data comes back with
 // the call that parked. The loop that completes the answer, or sees something the client must hear
-// of now, returns; the caller then ends the loops that still wait. fetch_here() runs on the loop of
-// its items; FetchPoll is shared by the loops of one poll.
+// of now, returns; the caller then ends the loops that still wait. For a consumer with a bell, a
+// loop leaves watches on the partitions that it has read to their end, and does not park if it has
+// found nothing. fetch_here() runs on the loop of its items; FetchPoll is shared by all of them.
 #pragma once
 
 #include <atomic>
 #include <cstddef>
 #include <memory>
 #include <optional>
-#include <string>
-#include <vector>
 
 #include "base/ids.h"
 #include "base/reused_memory.h"
@@ -38,6 +37,8 @@ struct FetchItem {
   base::Offset seen_end{-1};       // up to here there was something to read, when last looked at
   bool full = false;               // there is more, but a limit holds it back
   std::size_t withheld_bytes = 0;  // of its next batch, for which there was no memory
+  // Where it was read to its end, if its next change rings the consumer's bell.
+  std::optional<ConsumerPosition> watched_at;
   // While it waits for a download: Partition::downloads_ended() before it was read.
   std::optional<std::uint32_t> awaits_tier;
   wire::FetchResponse::PartitionData data;
@@ -54,52 +55,42 @@ struct FetchTerms {
   // The fetch has waited in line for a first batch of this size on this loop. A small size is from
   // the reserve, and all that it may read.
   std::size_t granted_bytes = 0;
-  bool committed = false;
-  // The consumer may be sent to, and read from, a follower in its rack.
-  bool from_followers = false;
-  std::string rack;        // only a consumer that may be sent elsewhere has one
-  bool debugging = false;  // it has chosen this replica
-  bool for_link = false;
+  const ConsumerKind* consumer = nullptr;
   bool sends_files = false;  // see ResponseWeight
-  // Of a session with quiet partitions on this loop; a change of one of them ends the wait.
-  QuietLease lease;
-  std::vector<QuietPartition> newly_quiet;
+  const std::shared_ptr<PartitionBell>* bell = nullptr;
 };
 
 class FetchPoll {
  public:
-  FetchPoll(std::size_t loops, std::size_t bytes_min) : places_(loops), bytes_min_(bytes_min) {}
+  explicit FetchPoll(std::size_t bytes_min) : bytes_min_(bytes_min) {}
 
   // Any loop: so much more is to be had. True when that completes the answer.
   [[nodiscard]] bool add(std::size_t bytes) {
     return bytes_.fetch_add(bytes, std::memory_order_relaxed) + bytes >= bytes_min_;
   }
+  [[nodiscard]] std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
 
-  // Where one loop is; touched only on that loop until it has returned.
-  struct Place {
+  // One call of fetch_here(). But for the atomics, only its loop touches it until it has returned.
+  struct Visit {
+    // The caller sets `ended` and then reads `parks`; the loop does it the other way round. So
+    // either the loop does not park, or the caller knows that it has to set `parked` there.
+    std::atomic<bool> ended = false;
+    std::atomic<bool> parks = false;
     rt::TimedEvent* parked = nullptr;
-    bool ended = false;
-    bool complete = false;              // the answer could not wait for more
-    bool starved = false;               // there were records, and no memory for them
-    base::Duration waited{0};           // for more
-    std::vector<SessionPlace> changed;  // of the session's quiet partitions
+    bool complete = false;     // the answer could not wait for more
+    bool rests = false;        // it has found nothing, and all its partitions are watched
+    bool starved = false;      // there were records, and no memory for them
+    base::Duration waited{0};  // for more
   };
-  [[nodiscard]] Place& place(std::size_t loop) { return places_[loop]; }
-  // On the loop concerned: it shall wait no longer.
-  void end(std::size_t loop) {
-    places_[loop].ended = true;
-    if (places_[loop].parked != nullptr) places_[loop].parked->set();
-  }
 
  private:
-  base::ReusedVector<Place> places_;
   std::size_t bytes_min_;
   std::atomic<std::size_t> bytes_ = 0;
 };
 
 // The items with their data. `token` must belong to this loop; it ends the wait.
 [[nodiscard]] rt::Task<base::ReusedVector<FetchItem>> fetch_here(
-    ApiContext& shard, base::ReusedVector<FetchItem> items, FetchTerms terms,
-    std::shared_ptr<FetchPoll> poll, rt::StopToken token);
+    ApiContext& shard, base::ReusedVector<FetchItem> items, FetchTerms terms, FetchPoll* poll,
+    FetchPoll::Visit* visit, rt::StopToken token);
 
 }  // namespace moldau::broker

@@ -12,6 +12,7 @@
 #include "replication/route.h"
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
+#include "rt/call_all.h"
 #include "rt/scope.h"
 #include "wire/replication_tags.h"
 #include "wire/tag_content.h"
@@ -40,9 +41,8 @@ class FollowerFetchOperation {
         context_(&context),
         session_(&session),
         image_(shard.image()),
-        by_loop_(session.has_slice.size()),
-        waits_(by_loop_.size()),
-        first_(shard.loop()) {}
+        number_(++session.fetches),
+        woken_(shard.loop()) {}
 
   void plan(const wire::FetchRequest& request, bool allowed) {
     for (const auto& topic : request.topics) {
@@ -62,11 +62,15 @@ class FollowerFetchOperation {
       const metadata::Topic* known = find(topic.topic, topic.topic_id).topic;
       for (const base::PartitionIndex index : topic.partitions) {
         const base::TopicIdPartition id{known == nullptr ? topic.topic_id : known->id, index};
-        by_loop_[loop_of(id, by_loop_.size())].forgotten.push_back(id);
+        const std::size_t loop = loop_of(id, session_->loops.size());
+        if (session_->loops[loop].has_slice || session_->loops[loop].fetch == number_) {
+          make_due(loop).forgotten.push_back(id);
+        }
       }
     }
     const bool waits = response_.responses.empty() && request.min_bytes > 0;
-    deadline_ = shard_->loop().now() + (waits ? request.max_wait_ms : base::Milliseconds32(0));
+    wait_ = waits ? request.max_wait_ms : base::Milliseconds32(0);
+    deadline_ = shard_->loop().now() + wait_;
     const std::int32_t bytes_max = shard_->broker().config().fetch.bytes_max;
     bytes_max_ = static_cast<std::size_t>(std::clamp(request.max_bytes, 0, bytes_max));
     if (shard_->limits().in_container) bytes_max_ = std::min(bytes_max_, share_of_session());
@@ -74,21 +78,14 @@ class FollowerFetchOperation {
   }
 
   rt::Task<> run() {
-    for (std::size_t loop = 0; loop < by_loop_.size(); ++loop) {
-      waits_[loop] = session_->has_slice[loop] || !by_loop_[loop].changed.empty();
+    for (const Part& part : parts_) {
+      if (!session_->loops[part.loop].has_slice) ++session_->slices;
     }
-    const auto loops = static_cast<std::size_t>(std::ranges::count(waits_, true));
-    if (loops == 0) co_return;
-    rt::Scope scope(shard_->loop());
-    for (std::size_t loop = 0; loop < by_loop_.size(); ++loop) {
-      if (waits_[loop]) scope.spawn(fetch_on(loop, bytes_max_ / loops));
-    }
-    // A follower sends another request when it has a new partition to fetch.
-    co_await first_.wait(context_->next_request);
-    for (std::size_t loop = 0; loop < by_loop_.size(); ++loop) {
-      if (waits_[loop]) scope.spawn(end_on(loop));
-    }
-    co_await scope.join();
+    for (const std::size_t loop : session_->due) make_due(loop);
+    session_->due.clear();
+    if (session_->slices == 0) co_return;
+    co_await (session_->slices == 1 ? wait_on_only_loop() : wait_for_any_loop());
+    for (Part& part : parts_) take_news(part);
     align_records(response_, context_->api_version, placed_);
   }
 
@@ -97,6 +94,117 @@ class FollowerFetchOperation {
   [[nodiscard]] wire::FetchResponse& response() { return response_; }
 
  private:
+  // What the fetch has to do with one loop.
+  struct Part {
+    std::size_t loop = 0;
+    bool is_due = false;
+    FollowerFetch asked;  // Between visits it keeps the news.
+  };
+
+  FollowerFetch& make_due(std::size_t loop) {
+    FollowerSession::Loop& known = session_->loops[loop];
+    if (std::exchange(known.fetch, number_) != number_) {
+      known.part = parts_.size();
+      parts_.emplace_back().loop = loop;
+    }
+    parts_[known.part].is_due = true;
+    return parts_[known.part].asked;
+  }
+
+  // Waiting there saves two posts between an append and the response.
+  rt::Task<> wait_on_only_loop() {
+    ASSERT(parts_.size() == 1);
+    const std::size_t loop = parts_.front().loop;
+    rt::Scope scope(shard_->loop());
+    scope.spawn(wait_on(&parts_.front()));
+    // A follower sends another request when it has a new partition to fetch.
+    if (!co_await woken_.wait(context_->next_request)) {
+      ApiContext& there = shard_->broker().shard(loop);
+      scope.spawn(end_on(&there));
+    }
+    co_await scope.join();
+  }
+
+  rt::Task<> wait_on(Part* part) {
+    ApiContext& there = shard_->broker().shard(part->loop);
+    part->asked.waits_here = true;
+    part->asked.news =
+        co_await rt::call(shard_->loop(), there.loop(),
+                          read_for_follower(&there.replicas(), begin_visit(*part, bytes_max_)));
+    woken_.notify_all();
+  }
+
+  rt::Task<> end_on(ApiContext* there) {
+    co_await rt::call(shard_->loop(), there->loop(),
+                      end_follower_wait(&there->replicas(), session_->key));
+  }
+
+  rt::Task<> wait_for_any_loop() {
+    rt::Loop& loop = shard_->loop();
+    for (;;) {
+      const base::Instant now = loop.now();
+      const bool is_last = now >= deadline_ || context_->next_request.stop_requested();
+      take_changes(now);
+      if (co_await visit_due() || is_last) co_return;
+      const base::Instant since = loop.now();
+      co_await session_->bell->wait(&loop, &woken_, deadline_, context_->next_request);
+      waited_ += loop.now() - since;
+    }
+  }
+
+  // Nearly each commit leaves a note of its high watermark. Most notes are read by a visit that has
+  // another cause; the rest wait as long as an idle fetch would let them.
+  void take_changes(base::Instant now) {
+    for (const SliceChange& change : session_->bell->take()) {
+      session_->loops[change.loop].is_noted = true;
+      if (change.urgent) make_due(change.loop);
+    }
+    if (now < deadline_ && now < session_->notes_read_at + wait_) return;
+    session_->notes_read_at = now;
+    for (std::size_t loop = 0; loop < session_->loops.size(); ++loop) {
+      if (session_->loops[loop].is_noted) make_due(loop);
+    }
+  }
+
+  // True when the follower has to get its response. Records end the wait, so only the loops of the
+  // last call divide its bytes.
+  rt::Task<bool> visit_due() {
+    const auto loops = static_cast<std::size_t>(std::ranges::count(parts_, true, &Part::is_due));
+    if (loops == 0) co_return false;
+    rt::CallAll<FollowerNews> calls(shard_->loop());
+    for (Part& part : parts_) {
+      if (!part.is_due) continue;
+      ApiContext& there = shard_->broker().shard(part.loop);
+      calls.add(there.loop(),
+                read_for_follower(&there.replicas(), begin_visit(part, bytes_max_ / loops)));
+    }
+    std::vector<FollowerNews> results = co_await calls;
+    auto news = results.begin();
+    bool ends = false;
+    for (Part& part : parts_) {
+      if (!std::exchange(part.is_due, false)) continue;
+      ends = ends || news->ends_wait || news->session_lost;
+      deadline_ = std::min(deadline_, news->deadline);
+      part.asked.news = std::move(*news++);
+    }
+    co_return ends;
+  }
+
+  [[nodiscard]] FollowerFetch begin_visit(Part& part, std::size_t bytes_max) {
+    FollowerSession::Loop& known = session_->loops[part.loop];
+    FollowerFetch asked = std::exchange(part.asked, {});
+    asked.session = session_->key;
+    asked.number = number_;
+    if (!std::exchange(known.has_slice, true)) asked.bell = session_->bell;
+    asked.last = session_->id == 0;
+    asked.follower = session_->follower;
+    asked.broker_epoch = broker_epoch_;
+    asked.deadline = deadline_;
+    asked.bytes_max = bytes_max;
+    known.is_noted = false;
+    return asked;
+  }
+
   // Followers never wait for room, and may have more memory than their leader. So their sessions
   // divide what one request may take.
   [[nodiscard]] std::size_t share_of_session() const {
@@ -105,7 +213,7 @@ class FollowerFetchOperation {
     const std::size_t here =
         std::min<std::size_t>(shard_->replicas().follower_sessions().size(),
                               kLiveSessionsOfBroker * image_->brokers().size());
-    const std::size_t sessions = by_loop_.size() * std::max<std::size_t>(here, 1);
+    const std::size_t sessions = session_->loops.size() * std::max<std::size_t>(here, 1);
     return std::max(shard_->limits().served_bytes_max / sessions, AnswerBudget::kBatchBytesUsual);
   }
 
@@ -119,7 +227,7 @@ class FollowerFetchOperation {
       return wire::ErrorCode::kUnknownTopicOrPartition;
     }
     const base::TopicIdPartition id{found.topic->id, asked.partition};
-    FollowerFetch& fetch = by_loop_[loop_of(id, by_loop_.size())];
+    FollowerFetch& fetch = make_due(loop_of(id, session_->loops.size()));
     fetch.changed.push_back({.id = id,
                              .current_leader_epoch = asked.current_leader_epoch,
                              .fetch_offset = asked.fetch_offset,
@@ -160,19 +268,9 @@ class FollowerFetchOperation {
     partitions.push_back(std::move(item.data));
   }
 
-  rt::Task<> fetch_on(std::size_t loop, std::size_t bytes_max) {
-    FollowerFetch asked = std::move(by_loop_[loop]);
-    asked.session = session_->key;
-    asked.first = !session_->has_slice[loop];
-    asked.last = session_->id == 0;
-    asked.follower = session_->follower;
-    asked.broker_epoch = broker_epoch_;
-    asked.deadline = deadline_;
-    asked.bytes_max = bytes_max;
-    session_->has_slice[loop] = true;
-    ApiContext& there = shard_->broker().shard(loop);
-    FollowerNews news = co_await rt::call(shard_->loop(), there.loop(),
-                                          read_for_follower(&there.replicas(), std::move(asked)));
+  void take_news(Part& part) {
+    FollowerNews& news = part.asked.news;
+    if (news.wants_next) session_->due.push_back(part.loop);
     session_lost_ = session_lost_ || news.session_lost;
     waited_ = std::max(waited_, news.waited);
     for (FollowerNews::Item& item : news.items) {
@@ -183,23 +281,16 @@ class FollowerFetchOperation {
         partitions_of(topic->name, {}).push_back(std::move(item.data));
       }
     }
-    waits_[loop] = false;
-    first_.set();
-  }
-
-  rt::Task<> end_on(std::size_t loop) {
-    ApiContext& there = shard_->broker().shard(loop);
-    co_await rt::call(shard_->loop(), there.loop(),
-                      end_follower_wait(&there.replicas(), session_->key));
   }
 
   ApiContext* shard_;
   const RequestContext* context_;
   FollowerSession* session_;
   ImagePtr image_;
-  base::ReusedVector<FollowerFetch> by_loop_;
-  base::ReusedVector<bool> waits_;  // by loop: it has not returned
-  rt::Event first_;                 // a loop has returned
+  std::uint64_t number_;  // of the fetch in its session
+  base::ReusedVector<Part> parts_;
+  rt::Signal woken_;
+  base::Duration wait_{0};
   base::Instant deadline_;
   std::size_t bytes_max_ = 0;
   base::BrokerEpoch broker_epoch_{-1};
@@ -236,10 +327,9 @@ rt::Task<wire::FetchResponse> handle_follower_fetch(ApiContext* shard,
     co_return response;
   }
   if (is_from_broker(*shard, *context, request)) {
-    FetchContacts& contacts = shard->replicas().fetch_contacts();
-    contacts.heard.insert(follower_of(request));
-    if (wire::has_tag(request.unknown_tags, wire::kFollowerProbeTag)) {
-      contacts.probing.insert(follower_of(request));
+    const bool probing = wire::has_tag(request.unknown_tags, wire::kFollowerProbeTag);
+    shard->replicas().note_fetch_contact(follower_of(request), probing);
+    if (probing) {
       response.unknown_tags.push_back({.tag = wire::kFollowerProbeTag, .bytes = {}});
       co_return response;
     }

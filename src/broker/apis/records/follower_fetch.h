@@ -1,5 +1,6 @@
 // Fetch by followers. The loop of the connection keeps the session and sends each loop what has
-// changed for its partitions; the first loop with something to say ends the wait of the others.
+// changed for its partitions. It visits another loop only when that one reports a change, and waits
+// for such reports itself, unless a single loop has all partitions of the session.
 // Quotas and the limits of clients do not apply.
 #pragma once
 

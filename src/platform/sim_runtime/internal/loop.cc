@@ -93,6 +93,7 @@ void SimLoop::run_one() {
   if (--queued_ == 0) simulation_->loop_idle(*this);
   if (number == timer_lane()) forget(static_cast<rt::Timer&>(job));
   simulation_->trace(TraceKind::kJob, node_->index(), index_, number);
+  ++jobs_;
   job.run(job);
 }
 

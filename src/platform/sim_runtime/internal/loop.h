@@ -50,7 +50,9 @@ class SimLoop final : public rt::Loop {
   // A job takes no time here. So that it can be told from none, each look at the clock counts as a
   // microsecond of work.
   [[nodiscard]] rt::LoopStats stats() const override {
-    return {.busy = std::chrono::microseconds(looks_at_clock_), .readers_woken = readers_woken_};
+    return {.jobs = jobs_,
+            .busy = std::chrono::microseconds(looks_at_clock_),
+            .readers_woken = readers_woken_};
   }
 
   // For the simulated runtime.
@@ -104,6 +106,7 @@ class SimLoop final : public rt::Loop {
   base::Instant stalled_until_{};
   std::size_t queued_ = 0;
   std::int64_t looks_at_clock_ = 0;
+  std::uint64_t jobs_ = 0;
   std::uint64_t readers_woken_ = 0;
   std::vector<Lane> lanes_;  // one a loop of the node, the world's, and the timers'
   std::vector<ArmedTimer> timers_;
