@@ -129,7 +129,7 @@ class TestCluster {
     if (found == nullptr) return nullptr;
     const base::TopicIdPartition named{found->id, base::PartitionIndex(index)};
     return broker(id)
-        .shard(loop_of(named, machine(id).loops().size()))
+        .shard(loop_of(named, broker(id).shard_count()))
         .partitions()
         .find_awake(named);
   }
@@ -157,7 +157,7 @@ class TestCluster {
     std::string all;
     for (base::Offset at = stored.log_start_offset(); at < stored.end_offset();) {
       const auto read = sim::run_task(
-          world, machine(id).loop(loop_of(replica.id(), machine(id).loops().size())),
+          world, machine(id).loop(loop_of(replica.id(), broker(id).shard_count())),
           stored.read({.from = at, .upto = stored.end_offset(), .bytes_max = 1 << 20}));
       if (!read || read->next_offset == at) return all + "unreadable";
       const base::SharedBytes flat = read->batches.flatten();
