@@ -8,7 +8,8 @@
 #include <ctime>
 #include <deque>
 #include <fcntl.h>
-#include <map>
+#include <filesystem>
+#include <fstream>
 #include <memory>
 #include <string>
 #include <sys/stat.h>
@@ -104,6 +105,16 @@ rt::Task<> write_and_read(Runtime& runtime, std::string folder) {
 }
 TEST_P(DiskBackends, WhatIsWrittenIsRead) { run(1, write_and_read); }
 
+std::size_t threads_named(std::string_view name) {
+  std::size_t count = 0;
+  for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
+    std::string its_name;
+    std::ifstream(task.path() / "comm") >> its_name;
+    count += its_name == name ? 1U : 0U;
+  }
+  return count;
+}
+
 rt::Task<> write_on_all_loops(Runtime& runtime, std::string folder) {
   const auto write = [](rt::Loop& loop, std::string path) -> rt::Task<> {
     const rt::FileRef file = co_await open(loop, std::move(path));
@@ -115,17 +126,14 @@ rt::Task<> write_on_all_loops(Runtime& runtime, std::string folder) {
     CO_ASSERT(co_await loop.disk().read_at(file, 0, into));
     EXPECT_EQ(into, bytes);
   };
-  rt::Scope scope(runtime.loop(0));
-  internal::Shared& shared = static_cast<internal::EventLoop&>(runtime.loop(0)).shared();
-  std::map<const internal::ThreadPool*, int> loops_of;
   for (rt::Loop* loop : runtime.loops()) {
-    scope.spawn(rt::call(runtime.loop(0), *loop,
-                         write(*loop, folder + "/" + std::to_string(loop->index()))));
-    EXPECT_LE(++loops_of[&shared.writers_of(loop->index())], 2);
+    co_await rt::call(runtime.loop(0), *loop,
+                      write(*loop, folder + "/" + std::to_string(loop->index())));
   }
-  co_await scope.join();
+  // A write may come before the threads of the last ones have gone back to sleep.
+  EXPECT_LT(threads_named("io-write"), runtime.loops().size() / 2);
 }
-TEST_P(DiskBackends, AtMostTwoLoopsShareAPoolOfWriters) { run(15, write_on_all_loops); }
+TEST_P(DiskBackends, LoopsThatWriteInTurnShareTheirWritingThreads) { run(32, write_on_all_loops); }
 
 rt::Task<> gather(Runtime& runtime, std::string folder) {
   rt::Loop& loop = runtime.loop(0);

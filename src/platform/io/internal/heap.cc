@@ -4,6 +4,7 @@
 
 #if defined(MOLDAU_TCMALLOC)
 #include <algorithm>
+#include <cstdint>
 #include <memory>
 
 #include <gperftools/malloc_extension.h>
@@ -47,16 +48,18 @@ std::size_t property(const char* name) {
 std::size_t trimmable_bytes() { return property("tcmalloc.pageheap_free_bytes"); }
 
 // Under a limit the allocator serves them: it gives free pages back at once when it has to. The
-// arena stays in use while it is a small part of that limit.
+// arena keeps to a small part of that limit, and is not used if that part is too little.
 struct PooledBlocks final : base::LargeBlockSource {
-  static constexpr std::size_t kArenasInLimitMin = 16;
+  static constexpr std::size_t kArenaPartOfLimit = 16;
 
   explicit PooledBlocks(std::size_t cores) : arena(cores * kArenaBytesPerCore) {}
 
   void* take(std::size_t bytes) override {
     const std::size_t limit = heap_limit();
     if (bytes >= base::kLargeBlockBytes) return limit > 0 ? nullptr : pool.take(bytes);
-    return limit > 0 && limit < kArenasInLimitMin * arena.bytes_max() ? nullptr : arena.take(bytes);
+    const std::size_t within = limit > 0 ? limit / kArenaPartOfLimit : SIZE_MAX;
+    const bool too_little = within < std::min(arena.bytes_max(), 2 * kArenaBytesPerCore);
+    return too_little ? nullptr : arena.take(bytes, within);
   }
   bool give_back(void* block, std::size_t bytes) override {
     return bytes >= base::kLargeBlockBytes ? pool.give_back(block) : arena.give_back(block, bytes);

@@ -24,7 +24,7 @@ void pool_large_blocks(std::size_t cores);
 // Gives the trimmable bytes back to the system.
 void trim_heap();
 
-// Disk threads visit loops, so each fills a cache of free blocks, which no trim reaches.
+// Each thread fills a cache of free blocks, which no trim reaches.
 inline constexpr std::size_t kThreadCacheBytesPerCore = std::size_t{4} << 20;
 // For all threads together. It never raises the limit.
 void limit_thread_caches(std::size_t bytes);

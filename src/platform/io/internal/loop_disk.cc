@@ -1,5 +1,6 @@
 #include "io/internal/loop_disk.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <sys/stat.h>
 #include <utility>
@@ -110,9 +111,7 @@ void LoopDisk::abandon(rt::DiskOperation&) {
 void LoopDisk::flush() {
   if (calls_.size() > 0) loop_->shared().blocking.submit(std::exchange(calls_, {}));
   if (long_calls_.size() > 0) loop_->shared().bulk.submit(std::exchange(long_calls_, {}));
-  if (!writes_.waiting.empty()) {
-    flush_to(loop_->shared().writers_of(loop_->index()), writes_, kBatchBytesMax);
-  }
+  if (!writes_.waiting.empty()) flush_to(loop_->shared().writers, writes_, kBatchBytesMax);
   if (!syncs_together_.waiting.empty()) flush_syncs_together();
   if (ring_.is_open() && !ring_.gave_up()) {
     if (!reads_.waiting.empty()) flush_to_ring(reads_.waiting);
@@ -166,7 +165,7 @@ void LoopDisk::flush_to(ThreadPool& pool, Kind& kind, std::size_t bytes_max) {
     bool joins_next = false;
     do {
       rt::DiskOperation& operation = *kind.waiting.pop();
-      bytes += transfer_bytes(operation);
+      bytes += std::max(transfer_bytes(operation), kCallBytes);
       joins_next = operation.joins_next;
       batch->operations.push(operation);
     } while (!kind.waiting.empty() && (joins_next || bytes < bytes_max));

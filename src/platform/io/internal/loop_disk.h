@@ -79,6 +79,8 @@ class LoopDisk final : public rt::Disk, public rt::FileIdentities {
   static constexpr std::size_t kInlineReadBytesMax = 128 << 10;
   // One batch is written by one thread: more bytes make another batch.
   static constexpr std::size_t kBatchBytesMax = 1 << 20;
+  // A smaller write counts as so many bytes, because the call takes its time too.
+  static constexpr std::size_t kCallBytes = 8 << 10;
   static constexpr std::size_t kBatchesMax = 64;
   // More syncs of one turn start faster on threads, which all wake at once; the kernel's workers
   // behind a ring wake each other one by one.

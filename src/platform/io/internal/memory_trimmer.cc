@@ -63,8 +63,7 @@ void MemoryTrimmer::look() {
   const base::Duration lately = busy() - busy_before_;
   busy_before_ += lately;
   loops_.front()->arm(timer_, loops_.front()->now() + kLookEvery);
-  const auto loops = static_cast<std::int64_t>(loops_.size());
-  if (lately * 1000 / kLookEvery / loops > kBusyPermilleMax) return;
+  if (lately > kQuietBusyMax) return;
   const auto trim = [](PoolTask& task) {
     const std::unique_ptr<PoolTask> self(&task);
     if (heap_use().trimmable_bytes >= kTrimBytesMin) trim_heap();

@@ -7,7 +7,6 @@
 
 #include <chrono>
 #include <cstddef>
-#include <cstdint>
 
 #include "base/time.h"
 #include "rt/loop.h"
@@ -27,8 +26,8 @@ class MemoryTrimmer {
 
  private:
   static constexpr base::Duration kLookEvery = std::chrono::seconds(5);
-  // Of the loops' time since the last look: above it the node is not quiet.
-  static constexpr std::int64_t kBusyPermilleMax = 50;
+  // Of all loops together since the last look: above it the node is not quiet.
+  static constexpr base::Duration kQuietBusyMax = kLookEvery / 10;
   // Less is not worth it.
   static constexpr std::size_t kTrimBytesMin = std::size_t{16} << 20;
 

@@ -29,13 +29,13 @@ PageArena::~PageArena() {
   if (std::byte* const begin = begin_) ::munmap(begin, bytes_max_);
 }
 
-std::byte* PageArena::take(std::size_t bytes) {
+std::byte* PageArena::take(std::size_t bytes, std::size_t within) {
   bytes = in_arena_units(bytes);
   const std::lock_guard guard(mutex_);
   if (begin_ == nullptr) begin_ = map_large_pages(resident_.size());
   const auto run =
       std::ranges::find_if(free_, [&](const auto& one) { return one.first - one.second >= bytes; });
-  if (begin_ == nullptr || run == free_.end()) return nullptr;
+  if (begin_ == nullptr || run == free_.end() || run->second + bytes > within) return nullptr;
   const std::size_t at = run->second;
   run->second += bytes;
   if (run->second == run->first) free_.erase(run);

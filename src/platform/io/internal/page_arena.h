@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <mutex>
 #include <vector>
@@ -21,8 +22,9 @@ class PageArena {
   PageArena& operator=(const PageArena&) = delete;
   ~PageArena();
 
-  // Allocates a block. Returns null if no free range is large enough.
-  [[nodiscard]] std::byte* take(std::size_t bytes);
+  // Allocates a block in the first `within` bytes of the arena. Returns null if no free range there
+  // is large enough.
+  [[nodiscard]] std::byte* take(std::size_t bytes, std::size_t within = SIZE_MAX);
   // Frees a block; `bytes` must be the size given to take(). Returns false if the block is not from
   // this arena.
   [[nodiscard]] bool give_back(void* block, std::size_t bytes);

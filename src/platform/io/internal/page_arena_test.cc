@@ -41,5 +41,14 @@ TEST(PageArena, BlocksKeepTheirBytesAndFreePlacesJoin) {
   EXPECT_EQ(arena.use().free_bytes, 0U);
 }
 
+TEST(PageArena, KeepsToThePartThatItIsGiven) {
+  constexpr std::size_t kPage = PagePool::kPageBytes;
+  PageArena arena(4 * kPage);
+  std::byte* const block = arena.take(kPage, kPage);
+  ASSERT_NE(block, nullptr);
+  EXPECT_EQ(arena.take(1, kPage), nullptr);
+  EXPECT_TRUE(arena.give_back(block, kPage));
+}
+
 }  // namespace
 }  // namespace moldau::io::internal

@@ -1,9 +1,9 @@
 // Shared is what the loops of one runtime have in common. Built before the loops, destroyed after.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <cstddef>
-#include <deque>
-#include <vector>
 
 #include "base/result.h"
 #include "io/internal/acceptor.h"
@@ -23,19 +23,11 @@ struct Shared {
         disk_backend(backend),
         log(wanted.log_descriptor, wanted.log_format),
         direct_buffers(kDirectPagesPerCore * cores),
+        writers("io-write", std::max(cores, kWritersAtLeast), log),
         syncs("io-sync", wanted.disk_threads_max, log),
         blocking("io-disk", wanted.disk_threads_max, log, Waking::kOneByOne),
         bulk("io-bulk", kBulkThreads, log, Waking::kOneByOne),
-        compute("io-work", cores, log) {
-    for (std::size_t loop = 0; loop < cores; loop += kLoopsInWriterPool) {
-      writers.emplace_back("io-write", kLoopsInWriterPool, log);
-    }
-  }
-
-  // Each round of a loop has writes, so a pool for all loops would be their busiest lock.
-  [[nodiscard]] ThreadPool& writers_of(std::size_t loop) {
-    return writers[loop / kLoopsInWriterPool];
-  }
+        compute("io-work", cores, log) {}
 
   // Fails when the process may not have a thread for each kind of work.
   [[nodiscard]] rt::IoResult<void> start() {
@@ -47,7 +39,7 @@ struct Shared {
     for (ThreadPool* pool : pools()) pool->close();
   }
 
-  static constexpr std::size_t kLoopsInWriterPool = 2;  // and threads
+  static constexpr std::size_t kWritersAtLeast = 2;  // if they are needed
   static constexpr std::size_t kDirectPagesPerCore = 2;
   static constexpr std::size_t kBulkThreads = 2;
   static constexpr std::size_t kKerberosAcceptThreads = 4;
@@ -61,22 +53,19 @@ struct Shared {
   DirectReader direct_reader{direct_buffers};
   FileLocks locks;
   // Apart from each other, so that what answers wait for never queues behind what may take long.
-  std::deque<ThreadPool> writers;  // buffered writes, in batches
-  ThreadPool syncs;                // syncs that the ring does not take, and writes with theirs
-  ThreadPool blocking;             // calls that somebody waits for; without a ring also cold reads
-  ThreadPool bulk;     // removing trees, closing files, giving memory back: nobody waits, or long
-  ThreadPool compute;  // rt::Work
-  Resolver resolver;   // host names
+  ThreadPool writers;   // buffered writes, in batches
+  ThreadPool syncs;     // syncs that the ring does not take, and writes with theirs
+  ThreadPool blocking;  // calls that somebody waits for; without a ring also cold reads
+  ThreadPool bulk;      // removing trees, closing files, giving memory back: nobody waits, or long
+  ThreadPool compute;   // rt::Work
+  Resolver resolver;    // host names
   // Accepting a login needs no KDC, so it does not queue behind calls that wait for one.
   DetachedThreads kerberos_accept{"io-gssapi", kKerberosAcceptThreads};
   DetachedThreads kerberos_kdc{"io-kdc", kKerberosKdcThreads};
 
  private:
-  [[nodiscard]] std::vector<ThreadPool*> pools() {
-    std::vector<ThreadPool*> all;
-    for (ThreadPool& pool : writers) all.push_back(&pool);
-    all.insert(all.end(), {&syncs, &blocking, &bulk, &compute});
-    return all;
+  [[nodiscard]] std::array<ThreadPool*, 5> pools() {
+    return {&writers, &syncs, &blocking, &bulk, &compute};
   }
 };
 
