@@ -59,14 +59,19 @@ std::string audit_json(base::Timestamp time, base::BrokerId node,
   return json + "}";
 }
 
-AuditLog::AuditLog(rt::Loop& loop, const config::BrokerConfig& config, std::size_t loops)
+AuditLog::AuditLog(rt::Loop& loop, const config::BrokerConfig& config,
+                   std::atomic<std::size_t>& node_bytes)
     : loop_(&loop),
       config_(&config),
+      node_bytes_(&node_bytes),
       // The other half of the share is for the entries that wait for the topic.
-      bytes_max_(
-          std::min(kAuditLoopBytesMax, static_cast<std::size_t>(config::limit_for(
-                                           config.layers, config::MemoryUse::kAudit, INT64_MAX)) /
-                                           2 / loops)) {}
+      node_bytes_max_(static_cast<std::size_t>(
+          config::limit_for(config.layers, config::MemoryUse::kAudit, INT64_MAX) / 2)) {}
+
+bool AuditLog::has_room(AuditKind kind) const {
+  const std::size_t part = kind == AuditKind::kChange ? 1 : 2;
+  return bytes_ < kAuditLoopBytesMax / part && *node_bytes_ < node_bytes_max_ / part;
+}
 
 void AuditLog::login(const RequestContext& context, std::string_view mechanism,
                      std::string_view failure) {
@@ -96,7 +101,7 @@ void AuditLog::topic_refusal(const RequestContext& context, std::string_view ope
 void AuditLog::local_change(std::string_view what) {
   if (!enabled()) return;
   constexpr auto kIndex = static_cast<std::size_t>(AuditKind::kChange);
-  if (bytes_ >= bytes_max_) {
+  if (!has_room(AuditKind::kChange)) {
     ++kinds_[kIndex].dropped;
     return;
   }
@@ -136,9 +141,8 @@ void AuditLog::note(AuditKind kind, const RequestContext& context,
   const base::Instant now = loop_->now();
   const double passed = std::chrono::duration<double>(now - std::exchange(state.at, now)).count();
   state.spent = std::max(0.0, state.spent - std::max(passed, 0.0) * rate);
-  const std::size_t room = bytes_max_ / (kind == AuditKind::kChange ? 1 : 2);
   const bool over_rate = kind != AuditKind::kChange && state.spent + 1 > rate * kAuditBurstSeconds;
-  if (over_rate || bytes_ >= room) {
+  if (over_rate || !has_room(kind)) {
     ++state.dropped;
     return;
   }
@@ -172,12 +176,13 @@ void AuditLog::append(AuditKind kind, const std::vector<AuditField>& fields) {
   entries_.push_back(
       {.kind = kind, .time = time, .json = audit_json(time, config_->node_id, fields)});
   bytes_ += entries_.back().json.size();
+  *node_bytes_ += entries_.back().json.size();
   has_news_.store(true, std::memory_order_release);
 }
 
 std::vector<AuditEntry> AuditLog::take() {
   has_news_.store(false, std::memory_order_release);
-  bytes_ = 0;
+  *node_bytes_ -= std::exchange(bytes_, 0);
   return std::exchange(entries_, {});
 }
 

@@ -35,7 +35,8 @@ inline constexpr std::array<std::string_view, 6> kAuditKindNames = {
 
 // A kind may use its rate for so many seconds at once.
 inline constexpr double kAuditBurstSeconds = 100;
-// Entries that wait on one loop, fewer in a container. All but changes stop at half of it.
+// Entries that wait on one loop. In a container all loops together have a limit too. All but
+// changes stop at half of each.
 inline constexpr std::size_t kAuditLoopBytesMax = std::size_t{8} << 20;
 // Of one text that any client can choose; the rest is cut.
 inline constexpr std::size_t kAuditTextBytesMax = 2048;
@@ -56,7 +57,9 @@ using AuditField = std::pair<std::string_view, std::string_view>;
 
 class AuditLog {
  public:
-  AuditLog(rt::Loop& loop, const config::BrokerConfig& config, std::size_t loops = 1);
+  // `node_bytes` counts the entries that wait on all loops.
+  AuditLog(rt::Loop& loop, const config::BrokerConfig& config,
+           std::atomic<std::size_t>& node_bytes);
 
   // `failure` is empty when the login has succeeded; else the principal is the one it claimed.
   void login(const RequestContext& context, std::string_view mechanism, std::string_view failure);
@@ -90,6 +93,7 @@ class AuditLog {
   [[nodiscard]] const Kind& of(AuditKind kind) const {
     return kinds_[static_cast<std::size_t>(kind)];
   }
+  [[nodiscard]] bool has_room(AuditKind kind) const;
   void note(AuditKind kind, const RequestContext& context, std::initializer_list<AuditField> more);
   void append(AuditKind kind, const std::vector<AuditField>& fields);
 
@@ -97,7 +101,8 @@ class AuditLog {
   const config::BrokerConfig* config_;
   std::array<Kind, kAuditKindNames.size()> kinds_;
   std::vector<AuditEntry> entries_;
-  std::size_t bytes_max_;
+  std::atomic<std::size_t>* node_bytes_;
+  std::size_t node_bytes_max_;
   std::size_t bytes_ = 0;
   std::map<std::size_t, base::Instant> committers_;  // by a hash of connection and group
   std::map<std::size_t, base::Instant> refusals_;    // by a hash of connection and refusal

@@ -107,7 +107,7 @@ Processor::Processor(rt::Loop& loop, const SharedNetwork& shared)
       awaited_responses_(loop, building_bytes_of(limits_)),
       peer_log_(loop, "network", kPeerLinesMax),
       parked_log_(loop, "network", 1),
-      audit_(loop, *shared.config, shared.loops.size()),
+      audit_(loop, *shared.config, shared_.memory->audit_bytes),
       slow_requests_(loop),
       quotas_(loop, windows_of(shared.config->quotas)) {}
 

@@ -62,6 +62,7 @@ struct SharedMemory {
   std::atomic<std::size_t> other_descriptors = 0;  // the most that were seen beside those
   std::atomic<std::size_t> descriptors_max = 0;    // of the pool, when the last connection came
   std::atomic<std::size_t> unread_in_tunnels = 0;
+  std::atomic<std::size_t> audit_bytes = 0;
 };
 
 // What the processors of a node share.
