@@ -27,6 +27,13 @@ storage::StorageOptions storage_options(const config::BrokerConfig& config,
       config.log.sync == config::LogSync::kOs ? storage::LogSync::kOs : storage::LogSync::kAck;
   options.store = store;
   options.store.tail_cache_bytes_max = static_cast<std::size_t>(config.log.tail_cache_bytes);
+  // As much as two cores have by default. A size that the operator has set holds under any load.
+  constexpr std::size_t kLightTailCacheBytes = std::size_t{20} << 20;
+  if (options.store.tail_cache_bytes_max * loops > kLightTailCacheBytes &&
+      !config.layers.is_set("moldau.tail.cache.bytes") &&
+      !config.layers.is_set("moldau.memory.bytes")) {
+    options.light_tail_cache_bytes = kLightTailCacheBytes;
+  }
   options.store.read_ahead_bytes_max =
       std::min(store.read_ahead_bytes_max, options.store.tail_cache_bytes_max);
   if (config.log.unsynced_bytes > 0) {

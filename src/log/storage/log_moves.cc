@@ -101,7 +101,9 @@ rt::Task<Result<void>> LogStore::try_move(Log& log, LogMove& move) {
   if (!co_await state_->moves.acquire(1, move.token())) co_return was_ended();
   while (state.cleaning) co_await state.changed.wait();  // Compaction is about to give up.
   state.cleaning = true;
+  ++state_->move_rate->copying;
   auto outcome = co_await copy_log(log, move);
+  --state_->move_rate->copying;
   state_->moves.release(1);
   if (!outcome) state.cleaning = false;
   co_return outcome;

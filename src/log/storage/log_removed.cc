@@ -1,45 +1,61 @@
 // Logs whose directory somebody removes while the node runs. A write to a file without a name
 // succeeds, so only a look at the data directory shows it.
 #include <algorithm>
+#include <chrono>
 #include <string>
 #include <vector>
 
-#include "storage/internal/store_state.h"
-#include "storage/log_store.h"
+#include "rt/call.h"
+#include "rt/sleep.h"
+#include "storage/internal/dirs/storage_state.h"
 
-namespace moldau::storage {
+namespace moldau::storage::internal {
 
-rt::Task<> LogStore::stop_removed_logs() {
-  for (const auto& committer : state_->committers) {
-    if (committer->take_was_written()) co_await stop_removed_logs_in(&committer->directory());
+rt::Task<> StorageState::watch_removed_logs() {
+  constexpr base::Duration kPeriod = std::chrono::seconds(5);
+  while (co_await rt::sleep_for(loop(), kPeriod, scope.token())) co_await stop_removed_logs();
+}
+
+// One listing serves all loops that have written since the last.
+rt::Task<> StorageState::stop_removed_logs() {
+  for (const auto& directory : directories) {
+    std::vector<StoreState*> written;
+    for (const auto& store : stores) {
+      StoreState& state = *store->state_;
+      if (state.committer_for(*directory).take_was_written()) written.push_back(&state);
+    }
+    if (written.empty()) continue;
+    const auto entries = co_await loop().disk().list(directory->path());
+    if (!entries) continue;  // Whoever needs the disk reports it.
+    for (StoreState* store : written) {
+      co_await rt::call(loop(), *store->loop, store->stop_removed_logs(directory.get(), *entries));
+    }
   }
 }
 
-rt::Task<> LogStore::stop_removed_logs_in(const DataDirectory* directory) {
-  rt::Disk& disk = state_->loop->disk();
-  const auto entries = co_await disk.list(directory->path());
-  if (!entries) co_return;  // Whoever needs the disk reports it.
-  const auto has_files = [&](const internal::LogState& log) {
+rt::Task<> StoreState::stop_removed_logs(const DataDirectory* directory,
+                                         std::span<const rt::DirectoryEntry> entries) {
+  const auto has_files = [&](const LogState& log) {
     return &log.committer->directory() == directory && log.directory_exists && !log.closing() &&
            !log.failed();
   };
-  std::vector<internal::LogKey> unlisted;
-  for (const auto& [key, log] : state_->logs) {
-    if (has_files(*log->state_) && !std::ranges::binary_search(*entries, key.second.to_string(), {},
+  std::vector<LogKey> unlisted;
+  for (const auto& [key, log] : logs) {
+    if (has_files(*log->state_) && !std::ranges::binary_search(entries, key.second.to_string(), {},
                                                                &rt::DirectoryEntry::name)) {
       unlisted.push_back(key);
     }
   }
   bool stopped_one = false;
-  for (const internal::LogKey& key : unlisted) {
-    const auto at = state_->logs.find(key);
-    if (at == state_->logs.end() || !has_files(*at->second->state_)) continue;
-    internal::LogState& log = *at->second->state_;
-    const internal::UseOfLog use(log);
+  for (const LogKey& key : unlisted) {
+    const auto at = logs.find(key);
+    if (at == logs.end() || !has_files(*at->second->state_)) continue;
+    LogState& log = *at->second->state_;
+    const UseOfLog use(log);
     // It may have been made since the listing.
-    const auto info = co_await disk.info(log.path);
+    const auto info = co_await loop->disk().info(log.path);
     if (info || info.error().code != rt::IoErrorCode::kNotFound || !has_files(log)) continue;
-    state_->stats.lost_offsets += static_cast<std::uint64_t>(log.durable_end - log.log_start);
+    stats.lost_offsets += static_cast<std::uint64_t>(log.durable_end - log.log_start);
     log.fail(error(ErrorCode::kKafkaStorageError, "somebody has removed " + log.path +
                                                       " with the records below offset " +
                                                       std::to_string(log.durable_end.value()))
@@ -48,10 +64,10 @@ rt::Task<> LogStore::stop_removed_logs_in(const DataDirectory* directory) {
   }
   if (!stopped_one) co_return;
   // They tell the next start which offsets are taken.
-  const auto written = co_await state_->write_checkpoints(*directory);
+  const auto written = co_await write_checkpoints(*directory);
   if (!written && !written.error().offline) {
-    LOG_ERROR(state_->loop->log(), "storage", "{}", written.error().message);
+    LOG_ERROR(loop->log(), "storage", "{}", written.error().message);
   }
 }
 
-}  // namespace moldau::storage
+}  // namespace moldau::storage::internal

@@ -712,15 +712,6 @@ rt::Task<> LogStore::flush_due() {
   }
 }
 
-rt::Task<> LogStore::end_checkpoint_period() {
-  ++state_->checkpoint_period;
-  for (const internal::LogKey& key : std::exchange(state_->checkpointed, {})) {
-    const auto at = state_->logs.find(key);
-    if (at != state_->logs.end()) internal::start_maintenance(*at->second->state_);
-  }
-  co_return;
-}
-
 rt::Task<> LogStore::hurry_deletions() {
   state_->hurry_deletions();
   co_return;
@@ -733,6 +724,7 @@ rt::Task<> LogStore::hurry_deferred_writes() {
 
 rt::Task<> LogStore::close_idle_files() {
   state_->open_files.close_idle();
+  state_->tail_cache.trim(loop().now());  // Else only an append does.
   if (base::planted(base::PlantedBug::kDeletedIndexesKept)) co_return;
   std::erase_if(state_->loaded_indexes, [this](const auto& loaded) {
     if (loaded.first.expired()) state_->loaded_index_bytes -= loaded.second;

@@ -228,14 +228,9 @@ class LogStore {
   [[nodiscard]] rt::Task<> apply_retention();
   // Syncs the logs that have waited for it as long as flush.ms allows.
   [[nodiscard]] rt::Task<> flush_due();
-  // Begins the checkpoints that were put off because their logs had one since the last call.
-  [[nodiscard]] rt::Task<> end_checkpoint_period();
   [[nodiscard]] rt::Task<> close_idle_files();
   [[nodiscard]] rt::Task<> hurry_deletions();
   [[nodiscard]] rt::Task<> hurry_deferred_writes();
-  // Stops the logs whose directories somebody has removed: their open files still take writes.
-  [[nodiscard]] rt::Task<> stop_removed_logs();
-  [[nodiscard]] rt::Task<> stop_removed_logs_in(const DataDirectory* directory);
   // Of the logs that are due for compaction, the one that needs it most.
   [[nodiscard]] rt::Task<std::optional<internal::DirtyLog>> find_dirtiest();
   // Compacts it. False: it was given up, or there was nothing to do; the next look may wait.

@@ -159,6 +159,17 @@ TEST(LogMove, SurvivesACrashAtAnyMoment) {
   }
 }
 
+TEST(LogMove, TheOnlyOneHasTheWholeRateOfItsNode) {
+  MovingLog moving(50);
+  const auto bytes = static_cast<std::int64_t>(moving.log->size_bytes());
+  moving.world.storage->set_move_rate(bytes / 20);
+  const base::Instant began = moving.world.simulation.now();
+  moving.move(kSecondDirectory);
+  ASSERT_TRUE(moving.wait_until_in(kSecondDirectory));
+  EXPECT_GT(moving.world.simulation.now() - began, 10s);
+  EXPECT_LT(moving.world.simulation.now() - began, 22s);
+}
+
 TEST(LogMove, BeginsAnewWithTheNextStart) {
   MovingLog moving(50);
   World& world = moving.world;

@@ -28,8 +28,13 @@ struct Staged : ::testing::Test {
   Staged() {
     start();
     world.simulation.run_for(2s);  // The journal gets ready.
-    append_to_all();
-    EXPECT_EQ(commit(), 0U) << "no round was large before it";
+    expect_three_large_rounds_without();
+  }
+  void expect_three_large_rounds_without() {
+    for (int round = 0; round < 3; ++round) {
+      append_to_all();
+      EXPECT_EQ(commit(), 0U) << "the stage has no memory yet";
+    }
   }
   void start() {
     world.start();
@@ -78,6 +83,18 @@ TEST_F(Staged, WhileRoundsAreLarge) {
   EXPECT_EQ(commit(), 0U);
 }
 
+TEST_F(Staged, ItsMemoryGoesBackWhileRoundsStaySmall) {
+  append_to_all();
+  ASSERT_GT(commit(), 0U);
+  for (int round = 0; round < 300; ++round) {
+    append(0, 10);
+    commit();
+  }
+  expect_three_large_rounds_without();
+  append_to_all();
+  EXPECT_GT(commit(), 0U);
+}
+
 TEST_F(Staged, ALogWithABatchThatIsNotKeepsItsOrder) {
   append(1, 10);
   append_to_all();
@@ -101,8 +118,8 @@ TEST_F(Staged, WhatIsNotTakenIsNotInTheJournal) {
   append(4, kInPlaceBytes);
   EXPECT_GT(commit(), 0U);
   const std::string journal = world.file("moldau.journal");
-  EXPECT_TRUE(journal.contains(values[3].at(Offset(1))));
-  EXPECT_FALSE(journal.contains(values[4].at(Offset(1))));
+  EXPECT_TRUE(journal.contains(values[3].at(Offset(3))));
+  EXPECT_FALSE(journal.contains(values[4].at(Offset(3))));
 }
 
 TEST_F(Staged, NotForAWhileAfterItWasInVainTwice) {

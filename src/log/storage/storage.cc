@@ -151,13 +151,10 @@ void Storage::start() {
                                            {.high_watermarks = true, .cleaned = true}));
   state.scope.spawn(state.checkpoint_every(options.log_start_interval, {.log_starts = true}));
   constexpr base::Duration kIdleFilesPeriod = std::chrono::seconds(60);
-  constexpr base::Duration kCheckpointPeriod = std::chrono::milliseconds(500);
   constexpr base::Duration kFlushPeriod = std::chrono::milliseconds(500);
   state.scope.spawn(state.in_stores_every(options.retention_interval, &LogStore::apply_retention));
   state.scope.spawn(state.in_stores_every(kIdleFilesPeriod, &LogStore::close_idle_files));
-  state.scope.spawn(state.in_stores_every(kCheckpointPeriod, &LogStore::end_checkpoint_period));
-  constexpr base::Duration kRemovedLogsPeriod = std::chrono::seconds(5);
-  state.scope.spawn(state.in_stores_every(kRemovedLogsPeriod, &LogStore::stop_removed_logs));
+  state.scope.spawn(state.watch_removed_logs());
   if (options.sync == LogSync::kOs) {
     state.scope.spawn(state.in_stores_every(kFlushPeriod, &LogStore::flush_due));
   }
@@ -172,8 +169,7 @@ void Storage::set_cleaner(const CleanerOptions& options) {
 }
 
 void Storage::set_move_rate(std::int64_t bytes_per_second) {
-  state_->move_bytes_per_second =
-      static_cast<double>(bytes_per_second) / static_cast<double>(state_->stores.size());
+  state_->move_rate.bytes_per_second = static_cast<double>(bytes_per_second);
 }
 
 void Storage::set_deferring(bool on) {

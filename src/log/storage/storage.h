@@ -52,6 +52,9 @@ struct StorageOptions {
   LogSync sync = LogSync::kAck;
   bool defers = false;  // until set_deferring()
   LogStoreOptions store;
+  // What the tail caches of all loops keep together under a light load; see
+  // internal/log/recent_bytes.h. 0: each keeps its tail_cache_bytes_max under any load.
+  std::size_t light_tail_cache_bytes = 0;
   std::size_t journal_bytes_max = std::size_t{128} << 20;  // one per directory
   base::Milliseconds64 recovery_point_interval{60'000};  // log.flush.offset.checkpoint.interval.ms
   base::Milliseconds64 log_start_interval{60'000};  // log.flush.start.offset.checkpoint.interval.ms

@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -84,6 +85,12 @@ struct ProducerTable {
   base::PoolReserve reserve;
 };
 
+// The limit for copying logs to another directory, which those that are copied share. Any loop.
+struct MoveRate {
+  std::atomic<double> bytes_per_second = 0;
+  std::atomic<std::size_t> copying = 0;
+};
+
 struct StoreState {
   StoreState(rt::Loop& on, LogStoreOptions with)
       : loop(&on),
@@ -132,6 +139,12 @@ struct StoreState {
   }
   // Frees the blocks that logs have ahead of their ends on disks that are short of space.
   [[nodiscard]] rt::Task<> give_scarce_space_back();
+  // Awaits the end of the period that a checkpoint has begun, and begins those that were put off.
+  [[nodiscard]] rt::Task<> end_checkpoint_period();
+  // Stops the logs whose directories somebody has removed: their open files still take writes.
+  // `entries` is what the data directory had a moment ago.
+  [[nodiscard]] rt::Task<> stop_removed_logs(const DataDirectory* directory,
+                                             std::span<const rt::DirectoryEntry> entries);
   // Also those that are being opened.
   [[nodiscard]] std::vector<LogState*> logs_with_producers() const;
   // Of the logs that close_all() has closed.
@@ -155,7 +168,7 @@ struct StoreState {
   std::deque<std::pair<std::weak_ptr<Segment>, std::size_t>> loaded_indexes;
   std::size_t loaded_index_bytes = 0;
   CheckpointWriter* checkpoints = nullptr;
-  const std::atomic<double>* move_bytes_per_second = nullptr;
+  MoveRate* move_rate = nullptr;
   const std::atomic<bool>* deferring = nullptr;
   [[nodiscard]] bool defers() const { return deferring != nullptr && deferring->load(); }
   std::size_t partition_directories = 1;
@@ -208,7 +221,7 @@ struct StoreState {
   // An opening of them has failed.
   std::set<LogKey> opened_in_vain;
   std::vector<UnsyncedLog> unsynced;
-  // Counted by LogStore::end_checkpoint_period(), and the logs that had a checkpoint in this one.
+  // Counted by end_checkpoint_period(), and the logs that had a checkpoint in this one.
   std::uint64_t checkpoint_period = 1;
   std::set<LogKey> checkpointed;
   // After the logs: a killed process destroys its rounds in flight while their logs still are.

@@ -246,7 +246,8 @@ rt::Task<Result<void>> LogMove::settle(rt::FileRef copy, std::uint64_t upto) {
 
 rt::Task<> LogMove::pace(std::size_t bytes) {
   const StoreState& store = *log_->store;
-  co_await internal::pace(*store.loop, *store.move_bytes_per_second, bytes, token(),
+  const std::size_t sharing = std::max<std::size_t>(store.move_rate->copying, 1);
+  co_await internal::pace(*store.loop, store.move_rate->bytes_per_second, bytes * sharing, token(),
                           [this] { return ended(); });
 }
 

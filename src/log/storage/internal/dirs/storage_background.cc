@@ -202,8 +202,8 @@ rt::Task<Result<void>> StorageState::close(base::BrokerEpoch broker_epoch) {
   }
   for (const auto& store : stores) {
     co_await rt::call(loop(), store->loop(), store->end_cleaning());
-    co_await rt::call(loop(), store->loop(), store->stop_removed_logs());
   }
+  co_await stop_removed_logs();
   co_await scope.stop_and_join();
   if (started) co_await file_times.update();
   rt::CallAll<std::vector<const DataDirectory*>> closing(loop());

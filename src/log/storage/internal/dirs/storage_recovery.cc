@@ -149,12 +149,13 @@ rt::Task<> StorageState::make_stores() {
   for (rt::Loop* on : loops) {
     std::unique_ptr<LogStore> store(new LogStore(*on, options.store));
     store->state_->checkpoints = this;
-    store->state_->move_bytes_per_second = &move_bytes_per_second;
+    store->state_->move_rate = &move_rate;
     store->state_->deferring = &deferring;
     store->state_->partition_directories = options.log_dirs.size();
     store->state_->file_times = &file_times;
     store->state_->files_dropped = &files_dropped;
     store->state_->producer_table = &producer_table;
+    if (recent_bytes.kept_bytes > 0) store->state_->tail_cache.share(recent_bytes);
     producer_table.stores.push_back(store->state_.get());
     for (std::size_t i = 0; i < directories.size(); ++i) {
       store->state_->committers.push_back(std::make_unique<Committer>(

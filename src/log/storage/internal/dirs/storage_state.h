@@ -146,6 +146,8 @@ struct StorageState final : CheckpointWriter {
   [[nodiscard]] rt::Task<> checkpoint_every(base::Duration interval, CheckpointFiles files);
   using StoreWork = rt::Task<> (LogStore::*)();
   [[nodiscard]] rt::Task<> in_stores_every(base::Duration interval, StoreWork work);
+  [[nodiscard]] rt::Task<> watch_removed_logs();
+  [[nodiscard]] rt::Task<> stop_removed_logs();
   // As the options say now: those that run go on at the new rate.
   void start_cleaners();
   [[nodiscard]] rt::Task<> run_cleaner();
@@ -171,11 +173,11 @@ struct StorageState final : CheckpointWriter {
   std::vector<LeftOut> left_out;
   std::size_t metadata_index = 0;
   ProducerTable producer_table;
+  RecentBytes::OfNode recent_bytes{.kept_bytes = options.light_tail_cache_bytes};
   std::vector<std::unique_ptr<LogStore>> stores;
   std::size_t cleaners = 0;                          // tasks that compact
   std::atomic<double> cleaner_bytes_per_second = 0;  // of one of them, read on all loops
-  // Of each store.
-  std::atomic<double> move_bytes_per_second = 0;
+  MoveRate move_rate;
   std::atomic<bool> deferring = options.defers;
   std::atomic<std::uint64_t> files_dropped = 0;
   FileTimes file_times{*loops.front()};

@@ -26,9 +26,6 @@ constexpr std::size_t kSlotsToBeReady = 2;
 constexpr std::size_t kSlotsAtStart = 4;
 // What one write takes at most, over all loops.
 constexpr std::size_t kRoundBytesMax = std::size_t{8} << 20;
-// What it carries at most. One thread writes these first, so each delays the whole round.
-constexpr std::size_t kCarriedWritesMax = 32;
-constexpr std::size_t kCarriedBytesMax = std::size_t{256} << 10;
 // A round after a pause waits for the other loops half as long as a write takes, and at most this.
 constexpr base::Duration kExpectedWaitMax = std::chrono::microseconds(300);
 constexpr base::Duration kRetryDelay = std::chrono::seconds(1);
@@ -318,11 +315,6 @@ rt::Task<JournalReceipt> Journal::submit(JournalSubmission submission) {
   co_return waiting.receipt;
 }
 
-bool Journal::carries(std::size_t writes, std::size_t bytes) const {
-  const std::size_t loops = participants_.size();
-  return writes * loops <= kCarriedWritesMax && bytes * loops <= kCarriedBytesMax;
-}
-
 rt::Task<JournalReceipt> Journal::commit(JournalSubmission submission) {
   if (!ready()) co_return JournalReceipt{};
   co_return co_await submit(submission);
@@ -374,8 +366,15 @@ rt::Task<std::size_t> Journal::write_rounds() {
 rt::Task<rt::IoResult<std::size_t>> Journal::write_round() {
   using Kind = rt::DiskOperation::Kind;
   trip_.clear();
+  std::size_t bytes = 0;
   for (const Waiting* waiting : round_) {
-    if (waiting->submission.carried != nullptr) trip_.carry(*waiting->submission.carried);
+    if (waiting->submission.carried != nullptr) bytes += trip_.carry(*waiting->submission.carried);
+  }
+  if (!carries(trip_.size(), bytes)) {
+    loop_->mark("segments written beside the journal");
+  } else if (trip_.size() > 0) {
+    trip_.join_next();
+    loop_->mark("segments written with the journal");
   }
   // Of our own regions no two share a block.
   const bool direct = header_.region_bytes % rt::kDirectBlockBytes == 0;

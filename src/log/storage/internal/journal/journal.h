@@ -52,7 +52,7 @@ struct JournalSubmission {
   std::span<PendingEntry> entries;  // in the order in which they lie there, then in `staged`
   std::size_t bytes = 0;            // of the slices
   base::Bytes staged;               // of a JournalStage: behind them, from the next block on
-  DiskBatch* carried = nullptr;     // writes to segments, for the same trip off the loop
+  DiskBatch* carried = nullptr;     // writes to segments, which leave the loops with the round
 
   [[nodiscard]] std::size_t bytes_max() const {
     return staged.empty() ? bytes : bytes + rt::kDirectBlockBytes + staged.size();
@@ -138,8 +138,12 @@ class Journal {
   [[nodiscard]] std::size_t submission_bytes_max() const {
     return submission_bytes_max_.load(std::memory_order_acquire);
   }
-  // Whether a loop's writes to its segments are so few that its submission should carry them.
-  [[nodiscard]] bool carries(std::size_t writes, std::size_t bytes) const;
+  // Whether writes to segments are so few that the thread of the journal's write does them first,
+  // although each delays the round. A loop with more keeps them. Where only all loops of a round
+  // together have more, their writes go to a writing thread together.
+  [[nodiscard]] static bool carries(std::size_t writes, std::size_t bytes) {
+    return writes <= kCarriedWritesMax && bytes <= kCarriedBytesMax;
+  }
   [[nodiscard]] rt::Task<JournalReceipt> commit(JournalSubmission submission);
   // Durable when it returns without error; free when the journal holds nothing. Fails when the
   // journal stays full for long, is about to be closed, or the directory is offline. What the note
@@ -163,6 +167,9 @@ class Journal {
   [[nodiscard]] rt::Task<Result<void>> seal(bool clean);
 
  private:
+  static constexpr std::size_t kCarriedWritesMax = 32;
+  static constexpr std::size_t kCarriedBytesMax = std::size_t{256} << 10;
+
   struct Waiting {
     JournalSubmission submission;
     JournalReceipt receipt;

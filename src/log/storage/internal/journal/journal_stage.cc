@@ -20,6 +20,9 @@ constexpr std::size_t kSmallestBatchPart = 64;
 constexpr std::size_t kWastedPartMax = 8;
 // After two rounds in a row that took nothing.
 constexpr std::uint32_t kRestRounds = 16;
+// One slow write makes the next round of every loop large, which is not worth memory for each.
+constexpr std::uint64_t kLargeRoundsForMemory = 3;
+constexpr std::uint64_t kSmallRoundsWithMemoryMax = 256;
 // The end of an entry and the headers of the next. They are written the ordinary way, so their
 // lines must be fetched, and the streaming stores would wait behind that.
 using Seam = std::array<std::byte, 256>;
@@ -80,7 +83,12 @@ base::Bytes JournalStage::finish(std::size_t round_bytes, std::vector<PendingEnt
     if (!any_taken_ && in_vain_) rounds_to_rest_ = kRestRounds;
     in_vain_ = !any_taken_;
   }
-  staging_ = rounds_to_rest_ == 0 && round_bytes >= round_bytes_min_;
+  const bool is_large = round_bytes >= round_bytes_min_;
+  large_rounds_ = is_large ? large_rounds_ + 1 : 0;
+  small_rounds_ = is_large ? 0 : small_rounds_ + 1;
+  if (small_rounds_ == kSmallRoundsWithMemoryMax) memory_ = {};
+  const bool has_memory = memory_.front() != nullptr || memory_.back() != nullptr;
+  staging_ = rounds_to_rest_ == 0 && large_rounds_ >= (has_memory ? 1 : kLargeRoundsForMemory);
   if (rounds_to_rest_ > 0) --rounds_to_rest_;
   first_number_ += staged_.size();
   staged_.clear();

@@ -6,8 +6,9 @@
 // It guesses that a batch will be in the committer's next round through the journal. A wrong guess
 // costs only time: a staged batch is no entry until that round takes it, what is not taken becomes
 // zeros, and any batch can still be journaled from the tail cache. It stages while rounds are large
-// and take nearly all of it, in two pieces of rt::DirectMemory that it keeps from then on: one
-// fills while the other is written. One loop, the committer's.
+// and take nearly all of it, in two pieces of rt::DirectMemory: one fills while the other is
+// written. It takes them when rounds stay large, and gives them back when they stay small. One
+// loop, the committer's.
 #pragma once
 
 #include <array>
@@ -62,6 +63,9 @@ class JournalStage {
   bool in_vain_ = false;  // the last time that it had something
   bool staging_ = false;
   std::uint32_t rounds_to_rest_ = 0;
+  // In a row, up to the last one.
+  std::uint64_t large_rounds_ = 0;
+  std::uint64_t small_rounds_ = 0;
 };
 
 }  // namespace moldau::storage::internal

@@ -85,7 +85,7 @@ void Committer::start() {
 rt::Task<> Committer::stop() { co_await scope_.stop_and_join(); }
 
 void Committer::appended(LogState& log, std::size_t count) {
-  was_written_ = was_written_ || !log.is_metadata;
+  if (!log.is_metadata) was_written_.store(true, std::memory_order_relaxed);
   if (log.synced_writes() && !log.is_metadata &&
       log.pending_bytes < store_->options.in_place_bytes) {
     LogTail& tail = log.tail();
@@ -536,7 +536,7 @@ bool Committer::goes_in_one_trip(const Round& round) const {
   if (store_->open_files.count() >= store_->options.open_files_max) return false;
   const std::size_t bytes = round.bytes - round.deferred_bytes;
   return bytes < store_->options.staged_round_bytes &&
-         journal_->carries(round.writes.size() - round.deferred_writes, bytes);
+         Journal::carries(round.writes.size() - round.deferred_writes, bytes);
 }
 
 // Afterwards round.logs holds those that must still be synced in place. The submission is finished

@@ -10,10 +10,10 @@
 // allocated per log and round once the pools have grown. One loop.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <utility>
 #include <vector>
 
 #include "rt/loop.h"
@@ -97,8 +97,8 @@ class Committer final : public JournalParticipant {
 
   // The log's newest batches have just come.
   void appended(LogState& log, std::size_t count);
-  // Whether a partition's batches have come since the last call.
-  [[nodiscard]] bool take_was_written() { return std::exchange(was_written_, false); }
+  // Whether a partition's batches have come since the last call. Any loop.
+  [[nodiscard]] bool take_was_written() { return was_written_.exchange(false); }
   // The log has batches to write.
   void enqueue(LogState& log);
   // The log's gate was closed and is open again.
@@ -180,7 +180,7 @@ class Committer final : public JournalParticipant {
   std::uint64_t synced_bytes_ = 0;  // since the recovery points were written
   bool writing_points_ = false;
   bool started_ = false;
-  bool was_written_ = false;
+  std::atomic<bool> was_written_ = false;
   std::uint64_t submissions_started_ = 0;
   std::uint64_t submissions_finished_ = 0;
   rt::Signal work_;

@@ -25,6 +25,10 @@ constexpr std::size_t kDeferredWritesMax = 6;
 constexpr int kLooksAtAge = 50;
 // In so many looks each log has had its turn.
 constexpr std::size_t kLooksForAllLogs = 40;
+// A loop with few logs makes one look in place of so many.
+constexpr std::size_t kLooksAsOneMax = 5;
+// Each loop begins so many looks apart from the one before it, so that the loops take turns too.
+constexpr std::size_t kLooksBetweenLoops = 11;
 
 // A small write goes to the page cache, where the next ones join it. A large one is made durable,
 // so that the next may be direct, and freeing the journal finds few dirty pages.
@@ -94,6 +98,7 @@ rt::Task<Result<void>> write_deferred(LogState* log) {
 
 DeferredWrites::DeferredWrites(StoreState& store)
     : store_(&store),
+      owed_(store.loop->index() * kLooksBetweenLoops % kLooksForAllLogs),
       turns_(*store.loop, std::min(kDeferredWritesMax, store.options.logs_at_once_max)),
       changed_(*store.loop) {}
 
@@ -219,14 +224,16 @@ rt::Task<Result<void>> DeferredWrites::write_in_turn(LogState* log) {
 // It ends when nothing waits, so that an idle node has no timer.
 rt::Task<> DeferredWrites::write_when_old() {
   const base::Duration time = store_->options.deferred_time;
-  const base::Duration pause = time / kLooksAtAge;
-  std::size_t owed = 0;  // kLooksForAllLogs for each write
+  base::Duration pause = time / kLooksAtAge;
+  std::size_t looks = 1;
   while (!std::ranges::all_of(logs_, &LogState::failed)) {
     if (!co_await rt::sleep_for(*store_->loop, pause, store_->scope.token())) break;
+    owed_ += looks * logs_.size();
+    const std::size_t share = std::min(owed_ / kLooksForAllLogs, logs_.size());
+    owed_ %= kLooksForAllLogs;
+    looks = std::clamp<std::size_t>(kLooksForAllLogs / (logs_.size() + 1), 1, kLooksAsOneMax);
+    pause = time / kLooksAtAge * static_cast<int>(looks);
     const base::Instant next_look = store_->loop->now() + pause;
-    owed += logs_.size();
-    const std::size_t share = std::min(owed / kLooksForAllLogs, logs_.size());
-    owed %= kLooksForAllLogs;
     std::vector<LogState*> oldest = logs_;
     std::ranges::nth_element(oldest, oldest.begin() + static_cast<std::ptrdiff_t>(share), {},
                              [](const LogState* log) { return log->deferred.since; });

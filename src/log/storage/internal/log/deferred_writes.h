@@ -63,6 +63,7 @@ class DeferredWrites {
   std::vector<LogState*> logs_;  // the logs that have deferred batches
   std::size_t memory_ = 0;
   std::size_t running_ = 0;  // the number of running tasks that begin_write() has started
+  std::size_t owed_;         // to write_when_old(), in fractions of a write
   bool watches_age_ = false;
   rt::Semaphore turns_;
   rt::Signal changed_;

@@ -30,12 +30,18 @@ std::size_t DiskBatch::add(rt::DiskOperation::Kind kind, rt::FileRef file, std::
   return used_ - 1;
 }
 
-void DiskBatch::carry(const DiskBatch& other) {
+std::size_t DiskBatch::carry(const DiskBatch& other) {
+  std::size_t bytes = 0;
   for (const auto& write : std::span(other.operations_).first(other.used_)) {
     ASSERT(write->kind == rt::DiskOperation::Kind::kWrite);
-    const std::size_t index = add(write->kind, write->file, write->position, write->slices);
-    operations_[index]->joins_next = true;
+    add(write->kind, write->file, write->position, write->slices);
+    for (const base::Bytes slice : write->slices) bytes += slice.size();
   }
+  return bytes;
+}
+
+void DiskBatch::join_next() {
+  for (const auto& write : std::span(operations_).first(used_)) write->joins_next = true;
 }
 
 void DiskBatch::give_results(std::size_t first, DiskBatch& other) const {

@@ -33,9 +33,11 @@ class DiskBatch {
   std::size_t add_sync(rt::FileRef file) {
     return add(rt::DiskOperation::Kind::kSync, std::move(file), 0, {});
   }
-  // The plain writes of `other`, for the trip of the synced write that is added next. `other` may
-  // be of another loop, which leaves it alone until give_results().
-  void carry(const DiskBatch& other);
+  // Adds the plain writes of `other`, and yields their bytes. `other` may be of another loop, which
+  // leaves it alone until give_results().
+  std::size_t carry(const DiskBatch& other);
+  // The plain writes so far share the trip of the synced write that is added next.
+  void join_next();
   // After run(): `other`, whose writes begin at index `first`, is as if it had run itself.
   void give_results(std::size_t first, DiskBatch& other) const;
 

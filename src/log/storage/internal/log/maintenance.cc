@@ -1,10 +1,12 @@
 // Background work of a log: finishing rolled segments (indexes, producer snapshot, sync), and the
 // checkpoints that bound what recovery has to read.
 #include <algorithm>
+#include <chrono>
 #include <utility>
 #include <vector>
 
 #include "base/result.h"
+#include "rt/sleep.h"
 #include "storage/encode_producers.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/deferred_writes.h"
@@ -19,6 +21,7 @@ namespace {
 // A checkpoint makes a file and removes one. A log's second one within a period is put off until
 // the period ends, or until it has so many times the bytes.
 constexpr std::uint64_t kPutOffTimesMax = 8;
+constexpr base::Duration kCheckpointPeriod = std::chrono::milliseconds(500);
 
 bool rolled_is_written(const LogState& log) {
   return !log.rolled.empty() &&
@@ -35,6 +38,7 @@ void note_checkpoint(LogState& log) {
   StoreState& store = *log.store;
   log.bytes_since_checkpoint = 0;
   log.checkpoint_period = store.checkpoint_period;
+  if (store.checkpointed.empty()) store.scope.spawn(store.end_checkpoint_period());
   store.checkpointed.insert(store.key_of(log.committer->directory(), log.partition));
 }
 
@@ -100,6 +104,15 @@ rt::Task<> maintain(LogState& log) {
 }
 
 }  // namespace
+
+rt::Task<> StoreState::end_checkpoint_period() {
+  if (!co_await rt::sleep_for(*loop, kCheckpointPeriod, scope.token())) co_return;
+  ++checkpoint_period;
+  for (const LogKey& key : std::exchange(checkpointed, {})) {
+    const auto at = logs.find(key);
+    if (at != logs.end()) start_maintenance(*at->second->state_);
+  }
+}
 
 // The one before the last stays: a crash may have torn the last.
 rt::Task<> remove_checkpoint_snapshots(LogState& log, base::Offset upto) {

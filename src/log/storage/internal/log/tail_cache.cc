@@ -46,6 +46,7 @@ void TailCache::add(TailOwner& owner, record::StoredBatch batch, std::uint32_t p
   }
   bytes_ += cost(entry);
   added_since_read_ += cost(entry);
+  if (recent_) recent_->add(cost(entry));
   pinned_bytes_ += entry.pinned;
   owner.tail_.push_back(std::move(entry));
   note_arrival(owner);
@@ -202,7 +203,8 @@ void TailCache::trim(base::Instant now) {
   for (auto* last : {&last_read_, &last_read_of_following_, &last_kept_for_followers_}) {
     if (now - last->value_or(now) > kUnreadAfter) last->reset();
   }
-  const std::size_t budget = !has_readers() && added_since_read_ > bytes_max_ ? 0 : bytes_max_;
+  const std::size_t most = recent_ ? recent_->budget(now) : bytes_max_;
+  const std::size_t budget = !has_readers() && added_since_read_ > most ? 0 : most;
   const auto full = [&] {
     return bytes_ > budget + held_bytes_ || arrivals_.size() > kArrivalsMax;
   };

@@ -22,6 +22,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "record/batch.h"
+#include "storage/internal/log/recent_bytes.h"
 #include "storage/internal/ring.h"
 
 namespace moldau::storage::internal {
@@ -72,6 +73,9 @@ class TailCache {
 
   TailCache(std::size_t bytes_max, std::size_t pending_bytes_max)
       : bytes_max_(bytes_max), pending_bytes_max_(pending_bytes_max) {}
+
+  // From now on its budget follows the node's load, up to `bytes_max`.
+  void share(RecentBytes::OfNode& node) { recent_.emplace(node, bytes_max_); }
 
   void add(TailOwner& owner, record::StoredBatch batch, std::uint32_t position);
   // A deferred batch stays for seconds, beside the budget. It gets a block of its own, so that it
@@ -129,6 +133,7 @@ class TailCache {
 
   std::size_t bytes_max_;
   std::size_t pending_bytes_max_;
+  std::optional<RecentBytes> recent_;
   std::size_t bytes_ = 0;
   std::size_t held_bytes_ = 0;  // of those
   std::size_t pinned_bytes_ = 0;
