@@ -90,6 +90,17 @@ TEST_F(ManyLoops, ARoundWithTooManyWritesForOneTripLosesNothing) {
   for (int i = 0; Log * log : logs_) EXPECT_EQ(world_.read_all(*log, i++).size(), 5U);
 }
 
+TEST_F(ManyLoops, FreeingTheJournalSyncsOnFewLoopsAtATime) {
+  start(kManyLoops);
+  world_.node->disk_faults().odd_path = "00000000000000000000.log";
+  world_.node->disk_faults().odd_sync_lag = 10s;
+  const std::uint64_t before = world_.marks("journal region recycled");
+  const auto is_freed = [&] { return world_.marks("journal region recycled") > before; };
+  append_to_all(20'000, 7);
+  EXPECT_FALSE(world_.simulation.run_until(is_freed, 35s)) << "four turns of eight loops";
+  EXPECT_TRUE(world_.simulation.run_until(is_freed, 10s));
+}
+
 TEST_F(ManyLoops, LoopsThatBeganToDeferTogetherAreNotWrittenInOneBurst) {
   world_.options().defers = true;
   world_.options().store.deferred_from = 1;

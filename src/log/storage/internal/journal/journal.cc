@@ -26,6 +26,8 @@ constexpr std::size_t kSlotsToBeReady = 2;
 constexpr std::size_t kSlotsAtStart = 4;
 // What one write takes at most, over all loops.
 constexpr std::size_t kRoundBytesMax = std::size_t{8} << 20;
+// Each syncs several logs at a time. More would only take threads, and rounds wait behind them all.
+constexpr std::size_t kLoopsFlushedAtOnceMax = 8;
 // A round after a pause waits for the other loops half as long as a write takes, and at most this.
 constexpr base::Duration kExpectedWaitMax = std::chrono::microseconds(300);
 constexpr base::Duration kRetryDelay = std::chrono::seconds(1);
@@ -583,25 +585,23 @@ rt::Task<bool> Journal::free_closed_regions(std::size_t count_max) {
 }
 
 rt::Task<bool> Journal::flush_participants(std::uint64_t region) {
-  std::size_t left = participants_.size();
   bool ok = true;
-  rt::Signal changed(*loop_);
+  rt::Semaphore turns(*loop_, kLoopsFlushedAtOnceMax);
   rt::Scope flushes(*loop_);
   for (JournalParticipant* participant : participants_) {
-    flushes.spawn(flush_participant(*participant, region, left, ok, changed));
+    flushes.spawn(flush_participant(*participant, region, turns, ok));
   }
-  while (left > 0) co_await changed.wait();
   co_await flushes.join();
   co_return ok;
 }
 
 rt::Task<> Journal::flush_participant(JournalParticipant& participant, std::uint64_t region,
-                                      std::size_t& left, bool& ok, rt::Signal& changed) {
+                                      rt::Semaphore& turns, bool& ok) {
+  co_await turns.acquire(1);
   const bool flushed =
       co_await rt::call(*loop_, participant.loop(), participant.flush_region(region));
   ok = ok && flushed;
-  --left;
-  changed.notify_all();
+  turns.release(1);
 }
 
 // All at once: the disk makes many files durable as fast as one.

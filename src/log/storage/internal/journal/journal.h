@@ -218,7 +218,7 @@ class Journal {
   [[nodiscard]] rt::Task<bool> free_closed_regions(std::size_t count_max = SIZE_MAX);
   [[nodiscard]] rt::Task<bool> flush_participants(std::uint64_t region);
   [[nodiscard]] rt::Task<> flush_participant(JournalParticipant& participant, std::uint64_t region,
-                                             std::size_t& left, bool& ok, rt::Signal& changed);
+                                             rt::Semaphore& turns, bool& ok);
   [[nodiscard]] rt::Task<bool> flush_touched();
   [[nodiscard]] rt::Task<> flush_file(const std::string& touched, rt::Semaphore& turns, bool& ok);
   [[nodiscard]] rt::Task<> flush_names(const std::string& directory, rt::Semaphore& turns,
