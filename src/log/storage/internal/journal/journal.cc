@@ -26,9 +26,8 @@ constexpr std::size_t kSlotsToBeReady = 2;
 constexpr std::size_t kSlotsAtStart = 4;
 // What one write takes at most, over all loops.
 constexpr std::size_t kRoundBytesMax = std::size_t{8} << 20;
-// What it carries at most. One thread writes these first, so each delays the whole round.
-constexpr std::size_t kCarriedWritesMax = 32;
-constexpr std::size_t kCarriedBytesMax = std::size_t{256} << 10;
+// Each syncs several logs at a time. More would only take threads, and rounds wait behind them all.
+constexpr std::size_t kLoopsFlushedAtOnceMax = 8;
 // A round after a pause waits for the other loops half as long as a write takes, and at most this.
 constexpr base::Duration kExpectedWaitMax = std::chrono::microseconds(300);
 constexpr base::Duration kRetryDelay = std::chrono::seconds(1);
@@ -318,11 +317,6 @@ rt::Task<JournalReceipt> Journal::submit(JournalSubmission submission) {
   co_return waiting.receipt;
 }
 
-bool Journal::carries(std::size_t writes, std::size_t bytes) const {
-  const std::size_t loops = participants_.size();
-  return writes * loops <= kCarriedWritesMax && bytes * loops <= kCarriedBytesMax;
-}
-
 rt::Task<JournalReceipt> Journal::commit(JournalSubmission submission) {
   if (!ready()) co_return JournalReceipt{};
   co_return co_await submit(submission);
@@ -374,8 +368,15 @@ rt::Task<std::size_t> Journal::write_rounds() {
 rt::Task<rt::IoResult<std::size_t>> Journal::write_round() {
   using Kind = rt::DiskOperation::Kind;
   trip_.clear();
+  std::size_t bytes = 0;
   for (const Waiting* waiting : round_) {
-    if (waiting->submission.carried != nullptr) trip_.carry(*waiting->submission.carried);
+    if (waiting->submission.carried != nullptr) bytes += trip_.carry(*waiting->submission.carried);
+  }
+  if (!carries(trip_.size(), bytes)) {
+    loop_->mark("segments written beside the journal");
+  } else if (trip_.size() > 0) {
+    trip_.join_next();
+    loop_->mark("segments written with the journal");
   }
   // Of our own regions no two share a block.
   const bool direct = header_.region_bytes % rt::kDirectBlockBytes == 0;
@@ -584,25 +585,23 @@ rt::Task<bool> Journal::free_closed_regions(std::size_t count_max) {
 }
 
 rt::Task<bool> Journal::flush_participants(std::uint64_t region) {
-  std::size_t left = participants_.size();
   bool ok = true;
-  rt::Signal changed(*loop_);
+  rt::Semaphore turns(*loop_, kLoopsFlushedAtOnceMax);
   rt::Scope flushes(*loop_);
   for (JournalParticipant* participant : participants_) {
-    flushes.spawn(flush_participant(*participant, region, left, ok, changed));
+    flushes.spawn(flush_participant(*participant, region, turns, ok));
   }
-  while (left > 0) co_await changed.wait();
   co_await flushes.join();
   co_return ok;
 }
 
 rt::Task<> Journal::flush_participant(JournalParticipant& participant, std::uint64_t region,
-                                      std::size_t& left, bool& ok, rt::Signal& changed) {
+                                      rt::Semaphore& turns, bool& ok) {
+  co_await turns.acquire(1);
   const bool flushed =
       co_await rt::call(*loop_, participant.loop(), participant.flush_region(region));
   ok = ok && flushed;
-  --left;
-  changed.notify_all();
+  turns.release(1);
 }
 
 // All at once: the disk makes many files durable as fast as one.
