@@ -1,37 +1,12 @@
 // Logs whose directory somebody removes while the node runs. A write to a file without a name
 // succeeds, so only a look at the data directory shows it.
 #include <algorithm>
-#include <chrono>
 #include <string>
 #include <vector>
 
-#include "rt/call.h"
-#include "rt/sleep.h"
-#include "storage/internal/dirs/storage_state.h"
+#include "storage/internal/store_state.h"
 
 namespace moldau::storage::internal {
-
-rt::Task<> StorageState::watch_removed_logs() {
-  constexpr base::Duration kPeriod = std::chrono::seconds(5);
-  while (co_await rt::sleep_for(loop(), kPeriod, scope.token())) co_await stop_removed_logs();
-}
-
-// One listing serves all loops that have written since the last.
-rt::Task<> StorageState::stop_removed_logs() {
-  for (const auto& directory : directories) {
-    std::vector<StoreState*> written;
-    for (const auto& store : stores) {
-      StoreState& state = *store->state_;
-      if (state.committer_for(*directory).take_was_written()) written.push_back(&state);
-    }
-    if (written.empty()) continue;
-    const auto entries = co_await loop().disk().list(directory->path());
-    if (!entries) continue;  // Whoever needs the disk reports it.
-    for (StoreState* store : written) {
-      co_await rt::call(loop(), *store->loop, store->stop_removed_logs(directory.get(), *entries));
-    }
-  }
-}
 
 rt::Task<> StoreState::stop_removed_logs(const DataDirectory* directory,
                                          std::span<const rt::DirectoryEntry> entries) {

@@ -1,6 +1,8 @@
 // Checkpoints, retention, and the clean stop.
 #include <algorithm>
+#include <chrono>
 #include <utility>
+#include <vector>
 
 #include "base/result.h"
 #include "rt/call.h"
@@ -155,6 +157,28 @@ rt::Task<> StorageState::in_stores_every(base::Duration interval, StoreWork work
   while (co_await rt::sleep_for(loop(), interval, scope.token())) {
     for (const auto& store : stores) {
       co_await rt::call(loop(), store->loop(), (*store.*work)());
+    }
+  }
+}
+
+rt::Task<> StorageState::watch_removed_logs() {
+  constexpr base::Duration kPeriod = std::chrono::seconds(5);
+  while (co_await rt::sleep_for(loop(), kPeriod, scope.token())) co_await stop_removed_logs();
+}
+
+// One listing serves all loops that have written since the last.
+rt::Task<> StorageState::stop_removed_logs() {
+  for (const auto& directory : directories) {
+    std::vector<StoreState*> written;
+    for (const auto& store : stores) {
+      StoreState& state = *store->state_;
+      if (state.committer_for(*directory).take_was_written()) written.push_back(&state);
+    }
+    if (written.empty()) continue;
+    const auto entries = co_await loop().disk().list(directory->path());
+    if (!entries) continue;  // Whoever needs the disk reports it.
+    for (StoreState* store : written) {
+      co_await rt::call(loop(), *store->loop, store->stop_removed_logs(directory.get(), *entries));
     }
   }
 }
