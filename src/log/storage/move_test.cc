@@ -166,8 +166,9 @@ TEST(LogMove, TheOnlyOneHasTheWholeRateOfItsNode) {
   const base::Instant began = moving.world.simulation.now();
   moving.move(kSecondDirectory);
   ASSERT_TRUE(moving.wait_until_in(kSecondDirectory));
-  EXPECT_GT(moving.world.simulation.now() - began, 10s);
-  EXPECT_LT(moving.world.simulation.now() - began, 22s);
+  // The newest half of the log is copied while it stands still, which the rate does not limit.
+  EXPECT_GT(moving.world.simulation.now() - began, 7s);
+  EXPECT_LT(moving.world.simulation.now() - began, 15s);
 }
 
 TEST(LogMove, BeginsAnewWithTheNextStart) {
