@@ -14,8 +14,8 @@ namespace moldau::replica {
 // How long a shared fetch waits for the sync of a partition. Then it continues without that one.
 inline constexpr base::Duration kSharedSyncWaitMax = std::chrono::milliseconds(50);
 // The records of one loop, and of all loops, beside which the fetch itself costs little.
-inline constexpr std::size_t kHeavyLoopBytes = std::size_t{128} << 10;
-inline constexpr std::size_t kHeavyResponseBytes = std::size_t{1} << 20;
+inline constexpr std::size_t kHeavyLoopBytes = std::size_t{512} << 10;
+inline constexpr std::size_t kHeavyResponseBytes = std::size_t{4} << 20;
 // A loop adds up the time of its heavy fetches, and takes off a part of the time of its light ones.
 // So the few large responses that follow a short stall move no loop.
 inline constexpr base::Duration kHeavyTimeToLeave = std::chrono::milliseconds(300);

@@ -213,8 +213,11 @@ class FollowerFetchOperation {
     const std::size_t here =
         std::min<std::size_t>(shard_->replicas().follower_sessions().size(),
                               kLiveSessionsOfBroker * image_->brokers().size());
-    const std::size_t sessions = session_->loops.size() * std::max<std::size_t>(here, 1);
-    return std::max(shard_->limits().served_bytes_max / sessions, AnswerBudget::kBatchBytesUsual);
+    const std::size_t of_loop = shard_->limits().served_bytes_max / session_->loops.size();
+    // A session that a follower's loops share has that follower's part of each loop that it reads.
+    const std::size_t brokers = std::max<std::size_t>(image_->brokers().size(), 1);
+    return std::max({of_loop / std::max<std::size_t>(here, 1), of_loop / brokers * session_->slices,
+                     AnswerBudget::kBatchBytesUsual});
   }
 
   [[nodiscard]] FoundTopic find(const base::TopicName& name, const base::TopicId& id) const {
