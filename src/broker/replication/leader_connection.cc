@@ -190,6 +190,11 @@ rt::Task<bool> LeaderConnection::fetch_once() {
   if (!response) {
     report_connection(response.error().message);
     channel_->close();
+    // Each loop of the leader may add one batch beyond the limit, so a shared response can be too
+    // large to arrive. Loops whose fetches keep failing take connections of their own.
+    for (Member& member : members_) {
+      if (member.in_session > 0) member.part.response_bytes = SIZE_MAX;
+    }
     co_return false;
   }
   if (response->error_code != wire::ErrorCode::kNone) {
