@@ -7,13 +7,18 @@ namespace moldau::replica {
 namespace {
 
 constexpr base::Duration kHeavyTimeMax = kLightTimeToReturn / kLightTimeDivisor;
+constexpr std::size_t kHeavyBytesForEachLoop = std::size_t{64} << 10;
 
-base::Duration heavy_time_of(const FetchLoad& load, base::Duration time) {
+base::Duration heavy_time_of(const FetchLoad& load, base::Duration time, std::size_t loops) {
   // In full, because many loops take turns in having the largest part.
   if (load.response_bytes > std::min(kHeavyResponseBytes, load.response_bytes_max / 2)) {
     return kHeavyFetchTimeMax;
   }
-  if (load.bytes >= kHeavyLoopBytes || load.catches_up || load.syncs_slowly || load.lacks_room) {
+  // Sharing saves few loops little. A leader divides the limit among its loops, and whole batches
+  // fill at least half of a part.
+  const std::size_t heavy = std::min({kHeavyLoopBytes, kHeavyBytesForEachLoop * loops,
+                                      load.response_bytes_max / loops / 2 + 1});
+  if (load.bytes >= heavy || load.catches_up || load.syncs_slowly || load.lacks_room) {
     return std::min(time, kHeavyFetchTimeMax);
   }
   return -time / kLightTimeDivisor;
@@ -22,10 +27,10 @@ base::Duration heavy_time_of(const FetchLoad& load, base::Duration time) {
 }  // namespace
 
 void FetchSharing::step(const FetchLoad& load, base::Instant now) {
-  if (alone_) return;
+  if (loops_ == 1) return;
   const base::Duration time = now - std::exchange(stepped_at_, now);
   heavy_time_ =
-      std::clamp(heavy_time_ + heavy_time_of(load, time), base::Duration(0), kHeavyTimeMax);
+      std::clamp(heavy_time_ + heavy_time_of(load, time, loops_), base::Duration(0), kHeavyTimeMax);
   switch (place_) {
     case Place::kShared:
       // Without room the loop has dropped its records, and would get them again at once.

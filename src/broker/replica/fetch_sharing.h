@@ -48,7 +48,7 @@ class FetchSharing {
   };
 
   explicit FetchSharing(std::size_t loops)
-      : alone_(loops == 1), place_(alone_ ? Place::kOwn : Place::kShared) {}
+      : loops_(loops), place_(loops == 1 ? Place::kOwn : Place::kShared) {}
 
   // Call it between two fetches of the loop's present connection.
   void step(const FetchLoad& load, base::Instant now);
@@ -56,7 +56,7 @@ class FetchSharing {
   [[nodiscard]] bool shares() const { return place_ != Place::kOwn; }
 
  private:
-  bool alone_;
+  std::size_t loops_;
   Place place_;
   base::Duration heavy_time_{0};
   base::Instant stepped_at_;

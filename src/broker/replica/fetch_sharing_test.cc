@@ -45,6 +45,7 @@ TEST(FetchSharing, ALoopLeavesWhenItsFetchesStayHeavy) {
         std::pair(FetchLoad{.syncs_slowly = true}, 300),
         std::pair(FetchLoad{.response_bytes = kHeavyResponseBytes + 1}, 3),
         std::pair(FetchLoad{.response_bytes = 600, .response_bytes_max = 1000}, 3),
+        std::pair(FetchLoad{.bytes = 17 << 10, .response_bytes_max = 1 << 20}, 300),
         std::pair(FetchLoad{.lacks_room = true}, 1)}) {
     Fetching loop;
     for (int i = 1; i < fetches; ++i) ASSERT_EQ(loop.step(heavy), Place::kShared);
