@@ -282,6 +282,7 @@ class FetchOperation {
     if (std::ranges::all_of(due_, [this](std::size_t position) { return enter(position); })) return;
     // Only a full fetch can name a partition twice.
     ASSERT(!plan_.leaves_out_quiet);
+    take_rings();  // Else those of begin_fetch() would pile up.
     watched_ = nullptr;
     for (FetchAnswer& item : items_) item.watched = nullptr;
   }
