@@ -66,9 +66,13 @@ EventLoop::Turn EventLoop::turn(base::Instant began, const Epoll* moves_to,
                                 std::span<const epoll_event> events) {
   ASSERT(current_loop == nullptr);
   current_loop = this;
-  busy_.start(began);
   now_known_ = false;
-  if (moves_to != nullptr) move_watches(*moves_to);
+  if (moves_to != nullptr) {
+    move_watches(*moves_to);
+    // A move is no load: else a loop with many connections would split the thread that it joins.
+    began = monotonic_now();
+  }
+  busy_.start(began);
   if (turns_.value() == 0) disk_->open();
   turns_.add();
   posts_received_.add(inbox_.drain(ready_));  // That takes the mark away.
