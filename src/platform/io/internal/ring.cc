@@ -150,7 +150,9 @@ std::size_t Ring::reap() {
     const int result = completion->res;
     ::io_uring_cqe_seen(&ring_, completion);
     --in_kernel_;
-    if (result == -EINTR || result == -EAGAIN) {
+    // The kernel could not start this thread's first worker, so the operation has not begun.
+    if (result == -ECANCELED && !gave_up_) refused(ECANCELED);
+    if (result == -EINTR || result == -EAGAIN || result == -ECANCELED) {
       waiting_.push(operation);
     } else if (result < 0) {
       operation.result = std::unexpected(rt::io_error_from_errno(-result));
