@@ -232,8 +232,8 @@ constexpr ShardMetric kShardMetrics[] = {
     {"moldau_cleaner_failed_logs", "gauge", "Logs that cannot be compacted.",
      [](const ShardSnapshot& s) { return static_cast<double>(s.storage.uncleanable_logs); }},
     {"moldau_loop_busy_seconds_total", "counter",
-     "Time in which the event loop (one thread for each core) did not wait; its rate is how busy a "
-     "core is, 1 at most.",
+     "Time in which a thread ran the event loop; its rate is how busy the loop is, 1 at most. "
+     "Light loops share a thread.",
      [](const ShardSnapshot& s) { return seconds(s.loop.busy); }},
     {"moldau_loop_seconds_total", "counter", "Time since the loop started.",
      [](const ShardSnapshot& s) { return seconds(s.loop.uptime); }},

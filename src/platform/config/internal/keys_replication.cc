@@ -28,7 +28,7 @@ constexpr Key kReplicationRows[] = {
     {"replica.fetch.response.max.bytes", Type::kInt, "10485760", at_least(0), Importance::kMedium,
      Update::kReadOnly, kHonoured, "Most bytes of one response to a follower."},
     {"num.replica.fetchers", Type::kInt, "1", at_least(1), Importance::kHigh, Update::kClusterWide,
-     kFetcherEachCore, "How many fetchers a follower has for each leader."},
+     kFetchersByLoad, "How many fetchers a follower has for each leader."},
     {"replica.high.watermark.checkpoint.interval.ms", Type::kLong, "5000", any(), Importance::kHigh,
      Update::kReadOnly, kHonoured, "How often high watermarks are written."},
     {"replica.selector.class", Type::kString, kNull, any(), Importance::kMedium, Update::kReadOnly,

@@ -45,7 +45,7 @@ inline constexpr std::string_view kEvenMoves =
 inline constexpr std::string_view kUnusedByKafka = "Kafka itself does not use it any more";
 
 inline constexpr std::string_view kEagerLeader = "a leader responds as soon as it has a record";
-inline constexpr std::string_view kFetcherEachCore = "each core has one fetcher for each leader";
+inline constexpr std::string_view kFetchersByLoad = "the number of fetchers follows the load";
 inline constexpr std::string_view kEvenThrottle = "a throttle keeps to its rate all the time";
 inline constexpr std::string_view kNoQueue =
     "requests do not queue; a connection's next one is read when those before it are served";
