@@ -16,8 +16,8 @@ base::Duration heavy_time_of(const FetchLoad& load, base::Duration time, std::si
   }
   // Sharing saves few loops little. A leader divides the limit among its loops, and whole batches
   // fill at least half of a part.
-  const std::size_t heavy = std::min({kHeavyLoopBytes, kHeavyBytesForEachLoop * loops,
-                                      load.response_bytes_max / loops / 2 + 1});
+  const std::size_t heavy = std::min(
+      {kHeavyLoopBytes, kHeavyBytesForEachLoop * loops, load.response_bytes_max / loops / 2 + 1});
   if (load.bytes >= heavy || load.catches_up || load.syncs_slowly || load.lacks_room) {
     return std::min(time, kHeavyFetchTimeMax);
   }

@@ -30,6 +30,12 @@ TEST(FetchSharing, ALoopWithLightResponsesStays) {
   for (int i = 0; i < 10'000; ++i) ASSERT_EQ(loop.step(kLight), Place::kShared);
 }
 
+TEST(FetchSharing, OneOfTwoLoopsLeavesForLess) {
+  Fetching loop{.sharing = FetchSharing(2), .now = {}};
+  for (int i = 0; i < 400; ++i) loop.step({.bytes = 128 << 10});
+  EXPECT_EQ(loop.sharing.place(), Place::kOwn);
+}
+
 TEST(FetchSharing, TheResponsesAfterAShortStallMoveNoLoop) {
   Fetching loop;
   for (int stall = 0; stall < 10; ++stall) {

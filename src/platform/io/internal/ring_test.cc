@@ -3,10 +3,14 @@
 
 #include <atomic>
 #include <cerrno>
+#include <chrono>
 #include <memory>
+#include <sys/resource.h>
+#include <unistd.h>
 
 #include <gtest/gtest.h>
 
+#include "io/deadline.h"
 #include "io/internal/event_loop.h"
 #include "io/internal/loop_disk.h"
 #include "io/internal/testing.h"
@@ -65,6 +69,32 @@ TEST(Ring, LeavesItsOperationsToThreadsWhenItIsRefusedForGood) {
   sync_while_refused(-EAGAIN, kAlways, true);
   sync_while_refused(-EBADF, kAlways, true);
   sync_while_refused(-EPERM, 1, true);
+}
+
+// Root has no limit on processes, so it becomes another user.
+rt::Task<int> sync_at_the_limit_on_processes(rt::Loop* loop) {
+  rt::FileRef file;
+  {
+    const TemporaryFolder folder;
+    file = (co_await loop->disk().open(folder.file("f"), rt::OpenMode::kCreate)).value_or(nullptr);
+  }
+  constexpr uid_t kNobody = 65534;
+  const rlimit one{.rlim_cur = 1, .rlim_max = 1};
+  if (file == nullptr || ::setrlimit(RLIMIT_NPROC, &one) != 0) co_return 2;
+  if (::getuid() == 0 && ::setuid(kNobody) != 0) co_return 3;
+  exit_after(std::chrono::minutes(1), "", 4);
+  const auto synced = co_await loop->disk().sync(file);
+  co_return synced ? 0 : 1;
+}
+
+int run_at_the_limit_on_processes() {
+  const auto runtime = make_runtime(1);
+  return runtime->run(sync_at_the_limit_on_processes(&runtime->loop(0)));
+}
+
+TEST(Ring, ASyncAndTheDeadlineOfAStopNeedNoFurtherThread) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_EXIT(::_exit(run_at_the_limit_on_processes()), testing::ExitedWithCode(0), "");
 }
 
 }  // namespace
