@@ -2,6 +2,8 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -33,18 +35,27 @@ bool make_writer_the_controller(ClusterWorld& world) {
   return false;
 }
 
+// The seed decides which nodes are voters.
+std::unique_ptr<ClusterWorld> world_whose_writer_votes() {
+  const ClusterShape shape{.light_load = true,
+                           .more = {{"remote.log.storage.system.enable", "true"},
+                                    {"moldau.tier.sync.ms", "1000"},
+                                    {"controller.quorum.fetch.timeout.ms", "20000"},
+                                    {"broker.session.timeout.ms", "1000"},
+                                    {"broker.heartbeat.interval.ms", "200"}},
+                           .change_workload = &one_tiered_topic};
+  for (std::uint64_t seed = 1;; ++seed) {
+    auto world =
+        std::make_unique<ClusterWorld>(WorldOptions{.seed = seed, .nodes = 3, .on_log = {}}, shape);
+    if (world->servers().setup().is_voter(kBackupWriter)) return world;
+  }
+}
+
 // The voters elect another controller after one fetch timeout, and the old one resigns half a fetch
 // timeout later. Meanwhile it finds backups that are newer than its own metadata.
 TEST(BackupLives, ADeposedControllerBeginsNoNewLife) {
-  ClusterWorld world({.seed = 1, .nodes = 3, .on_log = {}},
-                     {.light_load = true,
-                      .more = {{"remote.log.storage.system.enable", "true"},
-                               {"moldau.tier.sync.ms", "1000"},
-                               {"controller.quorum.fetch.timeout.ms", "20000"},
-                               {"broker.session.timeout.ms", "1000"},
-                               {"broker.heartbeat.interval.ms", "200"}},
-                      .change_workload = &one_tiered_topic});
-  ASSERT_TRUE(world.servers().setup().is_voter(kBackupWriter));
+  const std::unique_ptr<ClusterWorld> made = world_whose_writer_votes();
+  ClusterWorld& world = *made;
   Bucket bucket(world.trial().world());
   world.servers().use_stores([&bucket](rt::Loop& loop) { return bucket.open(loop); });
   bool deposed = false;
