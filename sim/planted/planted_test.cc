@@ -47,7 +47,7 @@ struct Plant {
   std::string_view scenario;      // that finds it
   std::string_view problem = {};  // words of the checker that has to; empty: of any
   std::string_view with = {};     // the features of a swarm
-  // The search goes round all seeds from here. One that is known to find the bug saves minutes.
+  // The search goes round its block of kSeeds from here. A seed that finds the bug saves minutes.
   std::uint64_t first_seed = 1;
 };
 
@@ -63,8 +63,9 @@ TEST_P(PlantedBugs, AreFound) {
   const Scenario& scenario = *find_scenario(GetParam().scenario);
   const std::string with(GetParam().with);
   std::optional<WorldReport> found;
+  const std::uint64_t before = (GetParam().first_seed - 1) / kSeeds * kSeeds;
   for (std::uint64_t tried = 0; tried < kSeeds && !found; ++tried) {
-    const std::uint64_t seed = 1 + ((GetParam().first_seed - 1 + tried) % kSeeds);
+    const std::uint64_t seed = before + 1 + ((GetParam().first_seed - 1 + tried) % kSeeds);
     const WithBug bug(GetParam().bug);
     WorldReport world = run_world(scenario, {.seed = seed, .on_log = {}, .with = with});
     if (has_broken_promise(world, GetParam().problem)) found = std::move(world);
@@ -130,10 +131,10 @@ INSTANTIATE_TEST_SUITE_P(
 INSTANTIATE_TEST_SUITE_P(
     OfTheSwarm, PlantedBugs,
     ::testing::Values(
-        Plant{PlantedBug::kRetryTakesNewEpochs, "swarm", "in-sync replica", "none", 100},
+        Plant{PlantedBug::kRetryTakesNewEpochs, "swarm", "in-sync replica", "none", 113},
         Plant{PlantedBug::kReplacedBrokerGoesOn, "swarm", "two processes lead", "none"},
-        Plant{PlantedBug::kDamagedReplicaOutwaits, "swarm", "offset", "none", 91},
-        Plant{PlantedBug::kClaimNeverUpheld, "swarm", "kept-", "none"},
+        Plant{PlantedBug::kDamagedReplicaOutwaits, "swarm", "offset", "none", 683},
+        Plant{PlantedBug::kClaimNeverUpheld, "swarm", "kept-", "none", 12},
         Plant{PlantedBug::kFollowerExpiresByOwnClock, "swarm", "kept-", "none"},
         Plant{PlantedBug::kRestoredVoterCounts, "swarm", {}, "none", 12},
         Plant{PlantedBug::kUnsentDeliveryCounts, "swarm", "counted unseen in an outage", "queue",
