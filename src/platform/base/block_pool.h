@@ -1,8 +1,5 @@
-// BlockPool keeps the blocks of reused_memory.h that one event loop has freed, in a list for each
-// size. Another thread may run the loop for a while (see io/internal/visitor.h), so the pool
-// belongs to the loop and not to a thread. The heap's own caches belong to threads: without the
-// pool, each block that such a thread frees would pass through the heap's shared lists. One thread
-// at a time.
+// BlockPool keeps the blocks of reused_memory.h that one thread of the event loops has freed, in a
+// list for each size. All loops of that thread share it. One thread.
 #pragma once
 
 #include <array>

@@ -1,5 +1,5 @@
-// call(from, to, task) runs a task on another loop and brings its result back: the one way in which
-// loops talk. The task must touch only what lives on `to` and what it was given by value; the
+// call(from, to, task) runs a task on another loop and brings its result back: the usual way in
+// which loops talk. The task must touch only what lives on `to` and what it was given by value; the
 // caller's frame stays suspended on `from` until the result is there. With from == to the task runs
 // in place. Costs one post in each direction.
 #pragma once

@@ -1,9 +1,9 @@
 // Loop is one event loop and everything a task on it may ask of the world: its queue, clock,
 // chance, network, disk, off-loop work and log. One thread at a time runs a loop, and whatever
 // lives on a loop is touched only from it; post() is the one call that other threads may make. A
-// node is a list of loops: the real runtime (io) gives each a thread, the simulator runs all loops
-// of all nodes in one thread, in an order drawn from its seed. Nothing above this seam knows which
-// one it runs on.
+// node is a list of loops: the real runtime (io) runs them on as many threads as their load needs,
+// the simulator runs all loops of all nodes in one thread, in an order drawn from its seed. Nothing
+// above this seam knows which one it runs on.
 #pragma once
 
 #include <atomic>

@@ -2,8 +2,7 @@
 // the page cache, and syncs of a file or two. (Buffered writes stay with the writing threads: the
 // ring hands each of them to a kernel worker, at ten times the cost; see
 // docs/internals/decisions/0001-disk-backends.md.) A kernel that is short of memory is asked again
-// after a while; a ring that stays refused gives up, and its operations go to threads. The loop's
-// thread only.
+// after a while; a ring that stays refused gives up, and its operations go to threads. One loop.
 #pragma once
 
 #include <chrono>
