@@ -19,6 +19,7 @@ using TopicRemarks = std::vector<client::TopicRemark>;
 using GroupRemarks = std::vector<client::GroupRemark>;
 
 constexpr std::size_t kFencedTopicsNamedMax = 20;
+constexpr std::size_t kTopicsNamedMax = 5;
 constexpr std::string_view kApplicationsPointer =
     "What each kind of application must do: moldau help docs/operating/failover.md#applications\n";
 
@@ -92,6 +93,27 @@ void print_unread(const std::vector<base::TopicName>& topics, const std::string&
             << advice << "\n";
 }
 
+std::string some_topics(const std::vector<base::TopicName>& topics) {
+  std::string text;
+  for (std::size_t i = 0; i < std::min(topics.size(), kTopicsNamedMax); ++i)
+    text += (i == 0 ? "" : ", ") + topics[i].value();
+  if (topics.size() <= kTopicsNamedMax) return text;
+  return text + " and " + std::to_string(topics.size() - kTopicsNamedMax) + " more";
+}
+
+template <class Claims>
+void warn_of_deletions(const Claims& claims) {
+  if (!claims.topics_deleted.empty()) {
+    print_error("the source has deleted " + some_topics(claims.topics_deleted) +
+                ". The switchover leaves each such mirror read-only: delete it with moldau topic "
+                "delete, or keep it with moldau link failover --topic.");
+  }
+  if (claims.topics_untrimmed.empty()) return;
+  print_error("the source has deleted old records of " + some_topics(claims.topics_untrimmed) +
+              " that stay here, since this cluster may keep them on purpose. If consumers must not "
+              "get them, use moldau topic trim.");
+}
+
 using LinkAccess = decltype(wire::DescribeLinksResponse::Link::access);
 
 rt::Task<LinkAccess> access_of_link(client::Cluster* cluster, std::string name) {
@@ -147,6 +169,10 @@ rt::Task<int> show_switchover_look(client::Cluster* cluster, const LinkOptions* 
                                  {"topics", names_document(look->topics)},
                                  {"lag_records", nullptr},
                                  {"topics_unread", names_document(look->topics_unread)},
+                                 {"topics_deleted", names_document(look->topics_deleted)},
+                                 {"topics_trimmed", names_document(look->topics_trimmed)},
+                                 {"topics_untrimmed", names_document(look->topics_untrimmed)},
+                                 {"waits", remarks_document(look->waits)},
                                  {"obstacles", remarks_document(look->obstacles)}};
     if (lag) document["lag_records"] = *lag;
     print_json(with_remarks(std::move(document), *look));
@@ -160,6 +186,15 @@ rt::Task<int> show_switchover_look(client::Cluster* cluster, const LinkOptions* 
   for (const client::TopicRemark& one : look->obstacles) {
     print_error("topic " + one.topic.value() + " cannot go. " + one.reason);
   }
+  for (const client::TopicRemark& one : look->waits) {
+    print_error("it would wait" + (one.topic.empty() ? "" : " for topic " + one.topic.value()) +
+                ", while the source takes no writes. " + one.reason);
+  }
+  if (!look->topics_trimmed.empty()) {
+    std::cout << "It would delete here the old records that the source has deleted from "
+              << some_topics(look->topics_trimmed) << ". To keep them, use moldau topic fork.\n";
+  }
+  warn_of_deletions(*look);
   warn_of_remarks(*look);
   if (possible) warn_of_access(*options, co_await access_of_link(cluster, options->name));
   co_return possible ? kExitDone : kExitFailed;
@@ -207,6 +242,8 @@ void print_switched(const LinkOptions& options, const client::SwitchoverClaims& 
                                     {"topics", std::move(topics)},
                                     {"nothing_lost", claims.nothing_lost},
                                     {"topics_unread", names_document(claims.topics_unread)},
+                                    {"topics_deleted", names_document(claims.topics_deleted)},
+                                    {"topics_untrimmed", names_document(claims.topics_untrimmed)},
                                     {"offsets_carried", claims.offsets_carried}},
                                    claims));
   }
@@ -223,7 +260,10 @@ void print_switched(const LinkOptions& options, const client::SwitchoverClaims& 
   } else if (claims.groups_left_out.empty()) {
     std::cout << "The groups that the link chooses have the offsets that they had there.\n";
   }
-  std::cout << kApplicationsPointer;
+  std::cout
+      << "Remove the local state that a Kafka Streams application has from an earlier time in "
+         "this cluster, before you start it here.\n"
+      << kApplicationsPointer;
 }
 
 boost::json::object failed_over_document(const client::FailedOverTopic& failed) {
@@ -300,8 +340,10 @@ void print_failed_over(const LinkOptions& options, const client::FailoverClaims&
   print_cut(claims);
   std::cout
       << "When the old cluster fails back, it puts the lost records into a side topic there.\n"
-         "A group whose first offsets the link has not copied has none here: start it with "
+         "A group whose first commit the link has not seen has no offsets here: start it with "
          "auto.offset.reset=earliest, or it skips records.\n"
+         "Records that were deleted at the source with moldau topic trim are still here: trim "
+         "them again.\n"
          "Remove the local state of a Kafka Streams application before you start it here.\n"
          "A job with checkpoints, as in Flink or Spark, does not write its lost output again: "
          "start it from a checkpoint that is older than the loss.\n"
@@ -329,6 +371,7 @@ rt::Task<int> switch_over(client::Cluster* cluster, const LinkOptions* options,
     co_return kExitFailed;
   }
   print_switched(*options, *claims);
+  warn_of_deletions(*claims);
   warn_of_remarks(*claims);
   warn_of_access(*options, co_await access_of_link(cluster, options->name));
   co_return claims->outcome == PromotionOutcome::kDone ? kExitDone : kExitFailed;

@@ -412,6 +412,10 @@ rt::Task<ClientResult<SwitchoverLook>> look_at_switchover(Cluster* cluster, Prom
   SwitchoverLook look{.topics = checked->topics,
                       .obstacles = remarks_of(checked->obstacles),
                       .topics_left_out = remarks_of(checked->topics_left_out),
+                      .waits = remarks_of(checked->waits),
+                      .topics_deleted = checked->deleted,
+                      .topics_trimmed = checked->trimmed,
+                      .topics_untrimmed = checked->untrimmed,
                       .lag_records = 0};
   const Steps steps = steps_of(*checked);
   const ToldLink link = CO_TRY(co_await describe_one_link(cluster, order.link, true));
@@ -459,6 +463,8 @@ rt::Task<ClientResult<SwitchoverClaims>> switch_over(Cluster* cluster, Promotion
   }
   claims.state_left_out = state_left_by(awaited->link, steps);
   claims.topics_unread = topics_unread_by(begun);
+  claims.topics_deleted = begun.deleted;
+  claims.topics_untrimmed = begun.untrimmed;
   claims.nothing_lost = claims.looked && claims.doubts.empty() && claims.topics_left_out.empty();
   co_return claims;
 }
@@ -475,7 +481,8 @@ rt::Task<ClientResult<FailoverClaims>> fail_over(Cluster* cluster, PromotionOrde
   wire::ManageLinkRequest request = link_request(LinkCommand::kFailover, order.link, order.topics);
   request.latest = order.latest;
   request.takes_over = order.takes_over;
-  const Steps steps = steps_of(CO_TRY(co_await command_link(cluster, std::move(request))));
+  const auto begun = CO_TRY(co_await command_link(cluster, std::move(request)));
+  const Steps steps = steps_of(begun);
   auto awaited = co_await await_promotion(cluster, &order, &steps, {});
   FailoverClaims claims;
   claims.trouble = awaited ? std::move(awaited->trouble) : awaited.error().message;
@@ -484,6 +491,7 @@ rt::Task<ClientResult<FailoverClaims>> fail_over(Cluster* cluster, PromotionOrde
   // Only the promoted topic tells whether it has spared its former writer.
   const bool may_spare = order.takes_over || before.state == link_word::kDeleted;
   claims.state_left_out = state_left_by(may_spare ? awaited->link : before, steps);
+  std::ranges::move(remarks_of(begun.repeats), std::back_inserter(claims.state_left_out));
   if (before.cut_age_ms >= 0 && !order.latest)
     claims.cut_age = base::Milliseconds64(before.cut_age_ms);
   const auto took = std::chrono::ceil<base::Milliseconds64>(cluster->loop().now() - began);

@@ -44,6 +44,11 @@ struct SwitchoverLook {
   std::vector<TopicRemark> doubts;           // skipped ranges
   std::vector<TopicRemark> state_left_out;   // as in SwitchoverClaims
   std::vector<base::TopicName> topics_unread;
+  // What it would wait for while the source is fenced, apart from the lag. A topic may be empty.
+  std::vector<TopicRemark> waits;
+  std::vector<base::TopicName> topics_deleted;    // as in SwitchoverClaims
+  std::vector<base::TopicName> topics_trimmed;    // it would delete what the source has deleted
+  std::vector<base::TopicName> topics_untrimmed;  // as in SwitchoverClaims
   std::optional<std::int64_t> lag_records;
 };
 
@@ -91,6 +96,10 @@ struct SwitchoverClaims {
   std::vector<TopicRemark> state_left_out;
   // Their leaders have not read all their records before the fence, so damage may be unknown.
   std::vector<base::TopicName> topics_unread;
+  // They stay mirrors, because the source has deleted their topics.
+  std::vector<base::TopicName> topics_deleted;
+  // They have records that the source had deleted when the command began.
+  std::vector<base::TopicName> topics_untrimmed;
   // There is no doubt and no topic is left out. So each promoted topic has got every record that
   // its source held when it was fenced (Apache Kafka: when the link last looked), at the same
   // offset, unless it has expired there or compaction has taken it. It says nothing of groups.

@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "linker/alter_link.h"
 #include "linker/cut_failover.h"
+#include "linker/failover_groups.h"
 #include "linker/intent.h"
 #include "linker/key_file.h"
 #include "linker/left_out.h"
@@ -200,14 +201,20 @@ rt::Task<Planned<links::LinkSpec>> with_new_encryption(LocalCluster* local_clust
   co_return std::move(*link);
 }
 
-wire::ManageLinkResponse response_to(Intent intent, SwitchoverFindings findings) {
+wire::ManageLinkResponse response_to(Intent intent, SwitchoverFindings findings,
+                                     std::vector<links::Remark> repeats) {
   wire::ManageLinkResponse response;
+  response.repeats = std::move(repeats);
   response.topics = std::move(intent.topics);
   response.steps = std::move(intent.steps);
   response.read_back = std::move(findings.read_back);
   response.looked = findings.looked;
   response.obstacles = std::move(findings.obstacles);
   response.topics_left_out = std::move(findings.left_out);
+  response.waits = std::move(findings.waits);
+  response.deleted = std::move(findings.deleted);
+  response.trimmed = std::move(findings.trimmed);
+  response.untrimmed = std::move(findings.untrimmed);
   return response;
 }
 
@@ -233,6 +240,13 @@ rt::Task<Planned<wire::ManageLinkResponse>> carry_out_command(
   if (command == LinkCommand::kSwitchover && !findings.obstacles.empty()) {
     co_return refuse_command(findings.refusal());
   }
+  std::vector<links::Remark> repeats;
+  if (command == LinkCommand::kFailover) {
+    const Intent first = CO_TRY(plan_promotion(*local_cluster->broker().image(), *request, {}));
+    std::vector<base::TopicName> mirrors;
+    for (const links::Change& change : first.changes) mirrors.emplace_back(change.name);
+    repeats = co_await bring_groups_into_logs(local_cluster, std::move(mirrors));
+  }
   for (int tries = 1;; ++tries) {
     const broker::ImagePtr image = local_cluster->broker().image();
     LeftOutTopics left_out;
@@ -248,7 +262,8 @@ rt::Task<Planned<wire::ManageLinkResponse>> carry_out_command(
     const auto failed = std::ranges::find_if(results, [](const LocalCluster::Result& result) {
       return result.error_code != ErrorCode::kNone;
     });
-    if (failed == results.end()) co_return response_to(std::move(intent), std::move(findings));
+    if (failed == results.end())
+      co_return response_to(std::move(intent), std::move(findings), std::move(repeats));
     const bool stale = failed->error_code == ErrorCode::kInvalidUpdateVersion;
     if (stale && tries == kCommandTriesMax && !links::key_id_of(wanted).empty()) {
       co_return refuse_command(

@@ -23,6 +23,7 @@ struct TopicAtCut {
   links::TopicCut cut;
   base::Timestamp taken{INT64_MAX};
   links::Offsets ends;  // where its partitions are truncated; -1 for those that are not
+  links::Offsets starts;
 };
 
 using TopicsAtCut = std::map<base::TopicName, TopicAtCut>;
@@ -65,7 +66,7 @@ std::map<base::GroupId, GroupOffsets> offsets_to_give(const TopicsAtCut& topics,
     for (const auto& [id, at] : offsets) {
       const auto topic = topics.find(id.topic);
       if (topic == topics.end()) continue;
-      const auto& [cut, taken, ends] = topic->second;
+      const auto& [cut, taken, ends, starts] = topic->second;
       const auto i = static_cast<std::size_t>(id.partition.value());
       if (i < ends.size() && ends[i] != base::kNoOffset && at.committed.offset > ends[i]) {
         news[group][id].offset = ends[i];
@@ -73,12 +74,16 @@ std::map<base::GroupId, GroupOffsets> offsets_to_give(const TopicsAtCut& topics,
       // A switchover that did not end has copied the group's first commit, which is undone.
       if (at.committed.transactional && at.origin && at.origin->copied &&
           at.origin->committed_at > taken && !cut.offsets.contains({group, id.partition})) {
-        news[group][id].offset = base::kNoOffset;
+        news[group][id].offset = links::offset_at(starts, i);
       }
     }
   }
   for (const auto& [name, topic] : topics) {
-    for (const auto& [key, wanted] : topic.cut.offsets) {
+    for (auto [key, wanted] : topic.cut.offsets) {
+      // Below the log start, auto.offset.reset could make the group skip all records.
+      wanted.offset =
+          std::max(wanted.offset,
+                   links::offset_at(topic.starts, static_cast<std::size_t>(key.second.value())));
       const base::TopicPartition id{.topic = name, .partition = key.second};
       const auto& own = here.offsets[key.first];
       if (gives_way_to_cut(own.contains(id) ? &own.at(id) : nullptr, wanted, topic, id.partition)) {
@@ -158,6 +163,10 @@ rt::Task<std::string> settle_link_at_cut(LocalCluster* local_cluster, links::Sit
     for (std::size_t i = 0; next->history.trim.has_tail && i < topic.partitions(); ++i) {
       const links::Tail* tail = links::tail_at(*next, i);
       used[topic.topic().name].ends.push_back(tail == nullptr ? base::kNoOffset : tail->end);
+    }
+    if (const auto at = used.find(topic.topic().name); at != used.end()) {
+      for (const links::PartitionReport* report : situation.reports->all_of(topic))
+        at->second.starts.push_back(std::max(report->log_start, base::Offset(0)));
     }
     (used.contains(topic.topic().name) ? others : plain).push_back(topic.change_to(*next));
   }

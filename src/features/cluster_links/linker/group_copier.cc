@@ -84,12 +84,23 @@ struct GroupCopier::Pass {
                    " of partition " + std::to_string(id.partition.value()) +
                    ", which is deleted here. After a failover it cannot repeat all its work.");
   }
+  // The mirror lacks the records below its start that the source has. That is no reason for
+  // auto.offset.reset to pass over those that it has.
+  [[nodiscard]] base::Offset within_mirror(const base::TopicPartition& id,
+                                           base::Offset told) const {
+    const MirroredTopic& topic = topics.at(id.topic);
+    const base::Offset source_start = end_among(topic.source_starts, id.partition);
+    if (topic.last && source_start >= base::Offset(0) && told >= source_start)
+      told = std::max(told, end_among(topic.starts, id.partition));
+    return std::min(told, end_among(topic.ends, id.partition));
+  }
   void take_commit(const base::GroupId& group, const TopicErrors& refused);
 
   MirroredTopics topics;
   base::Instant began;
   bool recheck = false;
   KnownOffsets offsets;
+  std::set<std::pair<base::GroupId, base::TopicPartition>> stand_ins;
   std::map<base::TopicName, TopicStatus> standings;
   std::string problem;
   bool problem_lasts = false;
@@ -199,7 +210,13 @@ void GroupCopier::keep_to_cut(Pass& pass, ReadOffsets& at_source) {
         }
       }
       pass.changed = pass.changed || kept == nullptr || *kept != told.committed;
-      if (kept != nullptr) at_source.offsets[group][id].committed = *kept;
+      if (kept != nullptr) {
+        at_source.offsets[group][id].committed = *kept;
+      } else if (const base::Offset start = end_among(topic->second.starts, id.partition);
+                 start >= base::Offset(0)) {
+        at_source.offsets[group][id].committed.offset = std::min(start, told.committed.offset);
+        pass.stand_ins.emplace(group, id);
+      }
     }
   }
   if (!waits || awaited_) return;
@@ -239,11 +256,13 @@ void GroupCopier::take_source(Pass& pass, ReadOffsets at_source) const {
           pass.standings[id.topic].read_up_to[static_cast<std::size_t>(id.partition.value())];
       furthest = std::max(furthest, told.committed.offset);
       Known& offset = pass.offsets[group][id];
-      offset.wanted = {.offset = std::min(told.committed.offset, end),
+      offset.wanted = {.offset = pass.within_mirror(id, told.committed.offset),
                        .metadata = std::move(told.committed.metadata),
                        .transactional = told.committed.transactional};
+      offset.stands_in = pass.stand_ins.contains({group, id});
       const Known* before = known(group, id);
-      if (before == nullptr || before->wanted != offset.wanted) {
+      if (before == nullptr || before->wanted != offset.wanted ||
+          before->stands_in != offset.stands_in) {
         pass.changed = true;
       } else if (before->settled && !pass.recheck && !topic->second.last) {
         offset = *before;
@@ -261,6 +280,9 @@ GroupOffsets GroupCopier::judge(Pass& pass, const base::GroupId& group,
     if (offset.settled) continue;
     const links::OffsetHere* at = nullptr;
     if (own != here.offsets.end() && own->second.contains(id)) at = &own->second.at(id);
+    // An earlier manager may have copied a true offset.
+    offset.settled = offset.stands_in && at != nullptr;
+    if (offset.settled) continue;
     const Known* before = known(group, id);
     const links::OffsetVerdict verdict = links::judge_offset(
         offset.wanted, at, before == nullptr ? std::nullopt : std::optional(before->wanted.offset),

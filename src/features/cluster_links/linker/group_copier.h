@@ -26,6 +26,8 @@ struct MirroredTopic {
   links::Offsets ends;
   // The offsets below which the mirror has no records.
   links::Offsets starts;
+  // The source's log start offsets, once a switchover has learned them.
+  links::Offsets source_starts;
   // True if the group offsets are being copied for the last time, after which the topic is promoted
   // (made writable).
   bool last = false;
@@ -89,6 +91,8 @@ class GroupCopier {
     links::GroupOffset wanted;
     // True if nothing needs to be done for this offset until it changes at the source.
     bool settled = false;
+    // True if `wanted` is the log start offset, which stands in for an offset that has to wait.
+    bool stands_in = false;
     // Why the group keeps its own offset instead of the source's. Empty if it takes the source's.
     std::string left;
   };
@@ -107,7 +111,8 @@ class GroupCopier {
 
   // Holds back the offsets in `at_source` so that none is ahead of the link's cut, the point at
   // which a failover would end (cut_keeper.h). An offset that a transaction committed is replaced
-  // by the one in the stored cut, and any other by the one in `covered_`.
+  // by the one in the stored cut, and any other by the one in `covered_`. Without such an
+  // offset a group gets the log start offset, since auto.offset.reset could make it skip records.
   void keep_to_cut(Pass& pass, ReadOffsets& at_source);
   void take_awaited(const Pass& pass, const Reading& present);
   [[nodiscard]] bool is_living_copy(const links::LocalTopic& mirror, const base::GroupId& group,

@@ -156,6 +156,7 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
   co_await prove_tables(round);
   co_await access_.copy(source_.get(), link_, &round->plans, &left_out_.get());
   problem = co_await copy_groups(round);
+  if (round->draining) co_await take_starts(round);
   if (!link_.merges()) co_await follow_cuts(round);
   for (int attempt = 0; attempt < kChangeAttemptsMax; ++attempt) {
     if (!co_await carry_out(round)) break;
@@ -244,7 +245,12 @@ void LinkManager::plan(Round& round) {
   for (links::SourceTopic& topic : round.topics) {
     topic.cluster_id = source_->cluster_id();
     const auto local = links::LocalTopic::find(*round.image, topic.name.view());
-    if (link_.merges() && (is_derived(topic.state) || (local && is_derived(local->stored())))) {
+    const bool passes =
+        link_.merges()
+            ? is_derived(topic.state) || (local && is_derived(local->stored()))
+            : links::passes_side_topic(link_.get(wire::link_setting::kTopics), topic.name.view()) &&
+                  (!local || local->link() != link_.name);
+    if (passes) {
       round.plans.erase(topic.name);
     } else if (round.plans.contains(topic.name)) {
       continue;

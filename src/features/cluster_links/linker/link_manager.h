@@ -51,6 +51,7 @@ class LinkManager {
     base::TopicId id;
     base::Instant learned;
     config::Values values;
+    std::set<std::string, std::less<>> defaulted;
   };
   struct ListedTopic {
     links::SourceTopic topic;
@@ -88,6 +89,9 @@ class LinkManager {
   // of any switchover for which that failed. `drained` lists the switchovers that have all their
   // records.
   rt::Task<> carry_state(Round* round, const std::vector<links::Switchover>* drained);
+  // Gives the mirrors that this round promotes their source's log start offsets, or cancels this
+  // round's promotions.
+  rt::Task<> take_starts(Round* round);
   [[nodiscard]] MirroredTopics mirrored(const Round& round,
                                         const std::vector<links::Switchover>& drained) const;
   // Reads the source's end offsets of former mirrors of an Apache Kafka cluster that have been made

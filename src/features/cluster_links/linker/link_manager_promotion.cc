@@ -2,10 +2,15 @@
 // commands claim afterwards.
 #include <algorithm>
 #include <chrono>
+#include <tuple>
 #include <utility>
 
 #include "linker/link_manager.h"
 #include "links/promotion_record.h"
+#include "links/start_plan.h"
+#include "rt/call_all.h"
+#include "wire/delete_records_request.h"
+#include "wire/delete_records_response.h"
 #include "wire/link_commands.h"
 
 namespace moldau::linker {
@@ -15,13 +20,87 @@ constexpr base::Duration kLateLookMin = std::chrono::seconds(2);
 // So the look for late records takes about 2 KB/s.
 constexpr base::Duration kLateLookPerPartition = std::chrono::milliseconds(25);
 
+// The leaders have deleted the records by then, and the source is fenced while followers take time.
+constexpr base::Milliseconds32 kTrimWaitMax{500};
+
 // A source of Moldau that responds for a topic tells its settings of links, or refuses it.
 bool is_apache_kafka(const links::SourceTopic& source, const links::Plan& plan) {
   return !source.is_moldau && plan.state != wire::link_word::kStarting &&
          plan.state != wire::link_word::kRefused;
 }
 
+// Yields the error of each topic in which a leader may not have taken its log start offset.
+rt::Task<TopicErrors> trim_mirrors(client::Cluster* own, broker::ImagePtr image,
+                                   links::EndsByTopic starts) {
+  std::map<base::BrokerId, wire::DeleteRecordsRequest> requests;
+  for (const auto& [name, offsets] : starts) {
+    for (const auto& [index, partition] : image->topic(name.view())->partitions) {
+      const base::Offset start = offsets[static_cast<std::size_t>(index.value())];
+      if (start == base::kNoOffset) continue;
+      auto& topics = requests[partition.leader].topics;
+      if (topics.empty() || topics.back().name != name) topics.emplace_back().name = name;
+      topics.back().partitions.push_back({.partition_index = index, .offset = start});
+    }
+  }
+  // A link that copies no groups has not made this client learn its brokers.
+  std::ignore = co_await own->refresh({}, own->default_deadline());
+  rt::CallAll<client::ClientResult<wire::DeleteRecordsResponse>> calls(own->loop());
+  for (auto& [leader, request] : requests) {
+    request.timeout_ms = kTrimWaitMax;
+    calls.add(own->loop(), own->call_broker<wire::DeleteRecordsResponse>(leader, request));
+  }
+  TopicErrors errors;
+  auto request = requests.begin();
+  for (const auto& response : co_await calls) {
+    const auto& asked = (request++)->second.topics;
+    if (!response) {
+      for (const auto& topic : asked) errors[topic.name] = wire::ErrorCode::kNetworkException;
+      continue;
+    }
+    for (const auto& topic : response->topics) {
+      for (const auto& partition : topic.partitions) {
+        if (partition.error_code != wire::ErrorCode::kNone)
+          errors[topic.name] = partition.error_code;
+      }
+    }
+  }
+  co_return errors;
+}
+
 }  // namespace
+
+rt::Task<> LinkManager::take_starts(Round* round) {
+  links::EndsByTopic starts;
+  std::string problem;
+  for (const links::SourceTopic& source : round->topics) {
+    const auto planned = round->plans.find(source.name);
+    if (planned == round->plans.end() || !planned->second.drained ||
+        planned->second.changes.empty()) {
+      continue;
+    }
+    if (source.log_starts.empty() || std::ranges::count(source.log_starts, base::kNoOffset) > 0)
+      problem = "It waits for the source to tell its first offsets.";
+    const auto local = links::LocalTopic::find(*round->image, source.name.view());
+    links::StartPlan plan =
+        links::plan_starts(link_, *local, round->reports, source.state, source.log_starts);
+    if (!plan.starts.empty()) starts[source.name] = std::move(plan.starts);
+  }
+  client::Cluster* own = starts.empty() ? nullptr : local_cluster_->client().get();
+  if (own == nullptr && !starts.empty()) problem = "This broker is fenced.";
+  if (problem.empty() && !starts.empty()) {
+    for (const auto& [name, error] : co_await trim_mirrors(own, round->image, std::move(starts))) {
+      const std::string text = "The records that the source has deleted from " + name.value() +
+                               " cannot be deleted here: " + wire::to_string(error) + ".";
+      if (wire::is_retriable(error)) problem = text;
+      if (!wire::is_retriable(error)) carrier_.note_retention(name, {text});
+    }
+  }
+  for (auto& [name, planned] : round->plans) {
+    if (problem.empty() || !planned.drained || planned.changes.empty()) continue;
+    planned.changes.clear();
+    planned.problem = problem;
+  }
+}
 
 rt::Task<std::string> LinkManager::copy_groups(Round* round) {
   const std::vector<links::Switchover> drained = links::drained_switchovers(
@@ -103,6 +182,7 @@ MirroredTopics LinkManager::mirrored(const Round& round,
     MirroredTopic& topic = topics[source.name];
     topic.id = local->id();
     topic.since = links::mirror_since(*local);
+    topic.source_starts = source.log_starts;
     for (std::size_t i = 0; i < local->partitions(); ++i) {
       const links::PartitionReport* report = round.reports.of(*local, i);
       topic.ends.push_back(report == nullptr ? base::kNoOffset : report->high_watermark);

@@ -55,12 +55,26 @@ config::Values mirrored_settings(const wire::DescribeConfigsResponse::DescribeCo
   return values;
 }
 
+std::set<std::string, std::less<>> defaulted_keys(
+    const wire::DescribeConfigsResponse::DescribeConfigsResult& told,
+    const config::Values& values) {
+  std::set<std::string, std::less<>> keys;
+  for (const auto& entry : told.configs) {
+    if (entry.config_source != std::to_underlying(config::Source::kTopic) &&
+        values.contains(entry.name)) {
+      keys.insert(entry.name);
+    }
+  }
+  return keys;
+}
+
 void take_surveyed_settings(const links::Survey& survey, std::vector<links::SourceTopic>& topics,
                             std::map<base::TopicName, links::Plan>& plans) {
   for (links::SourceTopic& topic : topics) {
     const links::Surveyed& told = survey.topics().at(topic.name);
     if (told.may_describe_configs) {
       topic.settings = survey.settings_of(told);
+      topic.defaulted = survey.defaulted_of(told);
     } else {
       plans[topic.name] = refused_plan(kMayNotDescribeConfigs);
     }
@@ -124,7 +138,7 @@ rt::Task<std::string> LinkManager::find_topics(Round* round) {
     round->plans[name] = {.state = wire::link_word::kStopped,
                           .problem =
                               "The source has no topic of that name any more, or the link's "
-                              "principal may not see it. The copy here stays as it is."};
+                              "principal may not see it. The copy here stays until you delete it."};
   }
   co_return "";
 }
@@ -161,7 +175,9 @@ rt::Task<std::string> LinkManager::learn_settings(Round* round) {
       const base::TopicName name(result.resource_name);
       if (!ids.contains(result.resource_name)) continue;
       if (result.error_code == wire::ErrorCode::kNone) {
-        settings_[name] = {ids[result.resource_name], loop_->now(), mirrored_settings(result)};
+        const config::Values values = mirrored_settings(result);
+        settings_[name] = {ids[result.resource_name], loop_->now(), values,
+                           defaulted_keys(result, values)};
       } else if (result.error_code == wire::ErrorCode::kTopicAuthorizationFailed) {
         round->plans[name] = refused_plan(kMayNotDescribeConfigs);
       }
@@ -169,8 +185,12 @@ rt::Task<std::string> LinkManager::learn_settings(Round* round) {
   }
   for (links::SourceTopic& topic : round->topics) {
     const auto known = settings_.find(topic.name);
-    if (known != settings_.end()) topic.settings = known->second.values;
-    if (known == settings_.end()) round->plans.try_emplace(topic.name, postponed_plan(""));
+    if (known == settings_.end()) {
+      round->plans.try_emplace(topic.name, postponed_plan(""));
+      continue;
+    }
+    topic.settings = known->second.values;
+    topic.defaulted = known->second.defaulted;
   }
   co_return "";
 }
@@ -237,32 +257,34 @@ rt::Task<std::string> LinkManager::visit(Round* round) {
   co_return "";
 }
 
-// Two clusters delete expired records at different moments, so those do not count.
 rt::Task<> LinkManager::learn_starts(Round* round) {
+  // Two clusters delete expired records at different moments, so those are not missing here.
   std::map<base::TopicName, base::Timestamp> kept_from;
   std::vector<base::TopicName> names;
+  std::vector<base::TopicName> late;
   for (const links::SourceTopic& topic : round->topics) {
     const auto local = links::LocalTopic::find(*round->image, topic.name.view());
-    if (topic.ends.empty() || !local || !links::needs_starts(*local, round->reports)) continue;
+    if (topic.ends.empty() || !local || local->state() != config::LinkState::kDraining) continue;
+    names.push_back(topic.name);
+    if (!links::needs_starts(*local, round->reports)) continue;
     const std::int64_t retention = retention_by(topic, "retention.ms");
     kept_from[topic.name] = base::Timestamp(
         retention >= 0 ? std::max<std::int64_t>(loop_->wall_now().value() - retention, 0) : 0);
-    names.push_back(topic.name);
+    late.push_back(topic.name);
   }
   if (names.empty()) co_return;
   std::ignore = co_await source_->refresh(names, source_->default_deadline());
-  links::EndsByTopic kept =
-      co_await offsets_at(source_.get(), names, Edge::kStart, std::move(kept_from));
-  // A search by time may need the source's object store, for which no switchover waits.
-  std::erase_if(names, [&](const base::TopicName& name) {
-    return std::ranges::count(kept[name], base::kNoOffset) == 0;
-  });
   links::EndsByTopic starts = co_await offsets_at(source_.get(), std::move(names), Edge::kStart);
-  starts.merge(kept);
+  links::EndsByTopic kept =
+      co_await offsets_at(source_.get(), std::move(late), Edge::kStart, std::move(kept_from));
   for (links::SourceTopic& topic : round->topics) {
-    topic.starts = std::move(starts[topic.name]);
-    if (const auto local = links::LocalTopic::find(*round->image, topic.name.view()))
-      co_await pass_expired_bytes(local_cluster_->client().get(), *local, &round->reports, &topic);
+    topic.log_starts = std::move(starts[topic.name]);
+    const auto local = links::LocalTopic::find(*round->image, topic.name.view());
+    if (!local || !kept.contains(topic.name)) continue;
+    topic.starts = std::move(kept[topic.name]);
+    // A search by time may need the source's object store, for which no switchover waits.
+    if (std::ranges::count(topic.starts, base::kNoOffset) > 0) topic.starts = topic.log_starts;
+    co_await pass_expired_bytes(local_cluster_->client().get(), *local, &round->reports, &topic);
   }
 }
 

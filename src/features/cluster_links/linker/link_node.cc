@@ -9,9 +9,9 @@
 #include "config/tier_settings.h"
 #include "config/tls_settings.h"
 #include "coordinator/group_host.h"
+#include "linker/awaited_topics.h"
 #include "linker/cut_failover.h"
-#include "linker/link_pattern.h"
-#include "links/controller_policy.h"
+#include "linker/surveyor.h"
 #include "links/description.h"
 #include "links/filling_plan.h"
 #include "links/residency_plan.h"
@@ -152,22 +152,7 @@ LinkNode::LinkNode(broker::BrokerServices& broker)
 
 rt::Task<> LinkNode::remove_awaited_topics(broker::ApiContext* shard,
                                            std::set<base::TopicName>* names) {
-  const broker::ImagePtr image = shard->image();
-  for (const links::LinkSpec& link : links::links_in(*image)) {
-    std::vector<std::string_view> asked = links::deleted_mirrors(*image, link.name);
-    std::erase_if(asked, [&](auto name) { return !names->contains(base::TopicName(name)); });
-    if (asked.empty()) continue;
-    // Once all topics of the link are promoted, the applications create their topics here.
-    const auto topics = links::topics_of_link(*image, link.name);
-    const auto open =
-        std::ranges::count(topics, config::LinkState::kOpen, &links::LocalTopic::state);
-    if (open > 0 && open == std::ssize(topics)) continue;
-    const std::vector<bool> chosen = co_await chosen_by(
-        &shard->loop(), std::string(link.get(wire::link_setting::kTopics)), asked);
-    for (std::size_t i = 0; i < asked.size(); ++i) {
-      if (chosen[i]) names->erase(base::TopicName(asked[i]));
-    }
-  }
+  co_await remove_topics_of_links(&shard->loop(), shard->image(), names);
 }
 
 void LinkNode::image_applied() {
@@ -290,10 +275,15 @@ rt::Task<bool> LinkNode::take_transitions() {
   const links::Reports reports = co_await local_cluster_.gather({});
   std::vector<links::Change> changes;
   std::vector<base::TopicName> owners;
+  const config::Values defaults =
+      broker::mirrored_defaults(local_cluster_.broker().shard(0), *image);
   for (const links::LocalTopic& topic : topics) {
+    links::Situation situation = local_cluster_.situation(*image, reports);
+    // The controller may refuse this cluster's defaults for a topic, and no failover waits for
+    // that.
+    if (!transition_problems_.contains(topic.topic().name)) situation.defaults = defaults;
     for (links::Change& change :
-         links::plan_transition(local_cluster_.situation(*image, reports), topic,
-                                local_cluster_.is_compacted(topic))) {
+         links::plan_transition(situation, topic, local_cluster_.is_compacted(topic))) {
       changes.push_back(std::move(change));
       owners.push_back(topic.topic().name);
     }

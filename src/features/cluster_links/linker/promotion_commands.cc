@@ -9,7 +9,9 @@
 
 #include "base/result.h"
 #include "linker/link_pattern.h"
+#include "linker/switchover_waits.h"
 #include "links/promotion_record.h"
+#include "links/start_plan.h"
 #include "links/succession.h"
 #include "links/switchover_plan.h"
 #include "links/trim_plan.h"
@@ -67,7 +69,7 @@ rt::Task<client::ClientResult<void>> see_topics(rt::Loop* loop, client::Channel*
   const auto told = CO_TRY(co_await channel->call<wire::MetadataResponse>(std::move(request)));
   std::vector<std::string_view> names;
   for (const auto& topic : told.topics) names.push_back(topic.name ? topic.name->view() : "");
-  const std::vector<bool> chosen = co_await chosen_by(loop, std::move(pattern), std::move(names));
+  const std::vector<bool> chosen = co_await chosen_by(loop, pattern, std::move(names));
   constexpr std::int32_t kAlterConfigsBit =
       1 << std::to_underlying(metadata::AclOperation::kAlterConfigs);
   for (std::size_t i = 0; i < told.topics.size(); ++i) {
@@ -76,7 +78,8 @@ rt::Task<client::ClientResult<void>> see_topics(rt::Loop* loop, client::Channel*
     links::SeenTopic& one = seen->topics[*topic.name];
     one.id = topic.topic_id;
     one.partitions = topic.partitions.size();
-    one.matches = chosen[i] && !topic.is_internal && !topic.name->view().starts_with("__");
+    one.matches = chosen[i] && !topic.is_internal && !topic.name->view().starts_with("__") &&
+                  !links::passes_side_topic(pattern, topic.name->view());
     one.may_alter = topic.topic_authorized_operations == std::numeric_limits<std::int32_t>::min() ||
                     (topic.topic_authorized_operations & kAlterConfigsBit) != 0;
     if (topic.error_code == wire::ErrorCode::kNone) continue;
@@ -101,13 +104,32 @@ rt::Task<client::ClientResult<void>> see_link_settings(client::Channel* channel,
   co_return {};
 }
 
+// A list of all topics also lacks those that the link may not see.
+rt::Task<client::ClientResult<void>> see_deletions(client::Channel* channel,
+                                                   const std::vector<base::TopicName>* names,
+                                                   links::SeenSource* seen) {
+  wire::MetadataRequest request;
+  request.allow_auto_topic_creation = false;
+  request.topics.emplace();
+  for (const base::TopicName& name : *names) {
+    const auto listed = seen->topics.find(name);
+    if (listed == seen->topics.end() || listed->second.partitions == 0)
+      request.topics->emplace_back().name = name;
+  }
+  if (request.topics->empty()) co_return {};
+  const auto told = CO_TRY(co_await channel->call<wire::MetadataResponse>(std::move(request)));
+  for (const auto& topic : told.topics) {
+    if (!topic.name || topic.error_code != wire::ErrorCode::kUnknownTopicOrPartition) continue;
+    seen->topics[*topic.name].deleted = true;
+    seen->topics[*topic.name].refusal = "The source has no topic of that name.";
+  }
+  co_return {};
+}
+
 // Refuses the topics whose ends move, and yields the ends of the others.
 rt::Task<links::EndsByTopic> see_quiet_ends(client::Cluster* source,
                                             std::vector<base::TopicName> names,
                                             links::SeenSource* seen) {
-  std::erase_if(names, [&](const base::TopicName& name) { return !seen->topics.contains(name); });
-  if (names.empty()) co_return links::EndsByTopic();
-  static_cast<void>(co_await source->refresh(names, source->default_deadline()));
   links::EndsByTopic before = co_await offsets_at(source, names, Edge::kStableEnd);
   co_await rt::sleep_for(source->loop(), kQuietTime, source->token());
   links::EndsByTopic after = co_await offsets_at(source, names, Edge::kEnd);
@@ -132,11 +154,16 @@ rt::Task<links::EndsByTopic> see_quiet_ends(client::Cluster* source,
 struct SourceSight {
   links::SeenSource source;
   links::EndsByTopic quiet;
+  links::EndsByTopic log_starts;
+  std::vector<links::Remark> waits;
 };
 
-// One exchange with Moldau, since each costs a round trip between regions.
-rt::Task<client::ClientResult<SourceSight>> see_source(client::Cluster* source, std::string pattern,
-                                                       wire::VisitSourceRequest visit) {
+// It sends requests side by side where it can, since each costs a round trip between regions.
+rt::Task<client::ClientResult<SourceSight>> see_source(client::Cluster* source,
+                                                       const links::LinkSpec* link,
+                                                       wire::VisitSourceRequest visit,
+                                                       bool finds_waits) {
+  std::string pattern(link->get(wire::link_setting::kTopics));
   const auto channel = CO_TRY(co_await source->any_channel());
   SourceSight sight;
   sight.source.is_moldau = channel->common_version(wire::ApiKey::kVisitSource, 0, 0).has_value();
@@ -149,14 +176,24 @@ rt::Task<client::ClientResult<SourceSight>> see_source(client::Cluster* source, 
     calls.add(loop, see_link_settings(channel.get(), std::move(visit), &sight.source));
   }
   for (client::ClientResult<void>& seen : co_await calls) CO_TRY(std::move(seen));
-  if (!sight.source.is_moldau) {
-    sight.quiet = co_await see_quiet_ends(source, std::move(names), &sight.source);
+  CO_TRY(co_await see_deletions(channel.get(), &names, &sight.source));
+  std::erase_if(names, [&](const base::TopicName& name) {
+    const auto seen = sight.source.topics.find(name);
+    return seen == sight.source.topics.end() || seen->second.partitions == 0;
+  });
+  if (names.empty()) co_return sight;
+  static_cast<void>(co_await source->refresh(names, source->default_deadline()));
+  if (!sight.source.is_moldau) sight.quiet = co_await see_quiet_ends(source, names, &sight.source);
+  sight.log_starts = co_await offsets_at(source, names, Edge::kStart);
+  if (finds_waits) {
+    sight.waits = co_await waits_at_source(source, std::move(names),
+                                           std::string(link->get(wire::link_setting::kGroups)));
   }
   co_return sight;
 }
 
 rt::Task<Planned<SourceSight>> visit_for_a_look(LocalCluster* local_cluster, links::LinkSpec link,
-                                                const Mirrors* mirrors) {
+                                                const Mirrors* mirrors, bool finds_waits) {
   if (link.paused()) {
     co_return refuse_command("The link is paused. Resume it first: moldau link resume " +
                              link.name);
@@ -171,8 +208,7 @@ rt::Task<Planned<SourceSight>> visit_for_a_look(LocalCluster* local_cluster, lin
   auto options = co_await local_cluster->options_for(link);
   if (!options) co_return refuse_command(options.error());
   ShortLivedClient source(local_cluster->loop(), std::move(*options), kProbeTimeMax);
-  auto sight = co_await see_source(source.get(), std::string(link.get(wire::link_setting::kTopics)),
-                                   std::move(visit));
+  auto sight = co_await see_source(source.get(), &link, std::move(visit), finds_waits);
   co_await source.close();
   if (sight) co_return std::move(*sight);
   co_return refuse_command("The source does not respond: " + sight.error().message +
@@ -233,6 +269,39 @@ rt::Task<links::Reports> check_here(LocalCluster* local_cluster, const links::Li
     co_await rt::sleep_for(loop, std::max(kCheckLookMin, age / 8));
     asked.check_age_ms =
         std::chrono::ceil<base::Milliseconds64>(loop.now() - began + kCheckAgeSlack).count();
+  }
+}
+
+// Takes the mirrors of deleted topics out of a command that names none, and yields their names. A
+// source that has lost all topics needs a failover, and so is refused as a whole.
+std::vector<base::TopicName> leave_out_deleted(Mirrors& mirrors, const links::SeenSource& source) {
+  const auto is_deleted = [&](const links::LocalTopic& mirror) {
+    const auto seen = source.topics.find(mirror.topic().name);
+    return seen != source.topics.end() && seen->second.deleted;
+  };
+  std::vector<base::TopicName> deleted;
+  if (std::ranges::all_of(mirrors, is_deleted)) return deleted;
+  for (const links::LocalTopic& mirror : mirrors) {
+    if (is_deleted(mirror)) deleted.push_back(mirror.topic().name);
+  }
+  std::erase_if(mirrors, is_deleted);
+  return deleted;
+}
+
+void note_logs(SwitchoverFindings& findings, const links::LinkSpec& link, const Mirrors& mirrors,
+               const links::Reports& reports, const SourceSight& sight) {
+  for (const links::LocalTopic& topic : mirrors) {
+    const base::TopicName& name = topic.topic().name;
+    const auto leaders = reports.all_of(topic);
+    if (!leaders.empty() && std::ranges::all_of(leaders, &links::PartitionReport::read_back))
+      findings.read_back.push_back(name);
+    const auto starts = sight.log_starts.find(name);
+    if (starts == sight.log_starts.end()) continue;
+    const links::StartPlan plan =
+        links::plan_starts(link, topic, reports,
+                           links::read_state(sight.source.topics.at(name).linked), starts->second);
+    if (plan.deletes) findings.trimmed.push_back(name);
+    if (plan.keeps) findings.untrimmed.push_back(name);
   }
 }
 
@@ -317,8 +386,12 @@ rt::Task<Planned<SwitchoverFindings>> look_before_switchover(
     LocalCluster* local_cluster, const wire::ManageLinkRequest* request) {
   const broker::ImagePtr image = local_cluster->broker().image();
   const links::LinkSpec link = CO_TRY(existing_link(*image, request->name));
-  const Mirrors mirrors = CO_TRY(mirrors_for(*image, request->name, request->topics));
+  Mirrors mirrors = CO_TRY(mirrors_for(*image, request->name, request->topics));
   SwitchoverFindings findings{.id = base::Uuid::random(local_cluster->loop().rng()).to_string()};
+  const bool checks = request->command == std::to_underlying(wire::LinkCommand::kCheckSwitchover);
+  auto sight = co_await visit_for_a_look(local_cluster, link, &mirrors, checks);
+  if (sight && request->topics.empty())
+    findings.deleted = leave_out_deleted(mirrors, sight->source);
   bool fences = false;
   for (const links::LocalTopic& topic : mirrors) {
     findings.topics.push_back(topic.topic().name);
@@ -326,22 +399,18 @@ rt::Task<Planned<SwitchoverFindings>> look_before_switchover(
     // The topics of one command go together, so the new ones join those that drain already.
     if (topic.state() == config::LinkState::kDraining) findings.id = links::switchover_of(topic);
   }
-  auto sight = co_await visit_for_a_look(local_cluster, link, &mirrors);
-  const bool checks = request->command == std::to_underlying(wire::LinkCommand::kCheckSwitchover);
   if (!sight && (fences || checks)) co_return std::unexpected(std::move(sight.error()));
   if (!sight) co_return findings;
   const links::Reports reports = co_await check_here(local_cluster, &link, &mirrors);
-  for (const links::LocalTopic& topic : mirrors) {
-    const auto leaders = reports.all_of(topic);
-    if (!leaders.empty() && std::ranges::all_of(leaders, &links::PartitionReport::read_back)) {
-      findings.read_back.push_back(topic.topic().name);
-    }
-  }
+  note_logs(findings, link, mirrors, reports, *sight);
+  const links::LinkNote* note = reports.note_of(link.name, link.get(links::kLinkIdSetting));
+  findings.waits = std::move(sight->waits);
+  if (checks)
+    std::ranges::move(waits_here(mirrors, reports, note), std::back_inserter(findings.waits));
   const auto told = links::describe_link(*image, link, reports, {});
   findings.looked = true;
-  findings.obstacles = links::switchover_obstacles(
-      mirrors, told, reports.note_of(link.name, link.get(links::kLinkIdSetting)), sight->source,
-      local_cluster->broker().cluster_id());
+  findings.obstacles = links::switchover_obstacles(mirrors, told, note, sight->source,
+                                                   local_cluster->broker().cluster_id());
   if (request->topics.empty()) {
     findings.left_out = links::topics_left_out(mirrors, told, sight->source);
   }

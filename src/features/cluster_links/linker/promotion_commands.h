@@ -24,6 +24,13 @@ struct SwitchoverFindings {
   std::vector<links::Remark> obstacles;
   // The source's topics that the switchover would leave behind, each with the reason.
   std::vector<links::Remark> left_out;
+  // What the switchover would wait for. Only its dry run looks for that.
+  std::vector<links::Remark> waits;
+  // The mirrors that it leaves out, because the source has deleted their topics.
+  std::vector<base::TopicName> deleted;
+  // The mirrors with records that the source has deleted, by whether the switchover deletes them.
+  std::vector<base::TopicName> trimmed;
+  std::vector<base::TopicName> untrimmed;
   // The topics whose logs were read completely from disk to look for damage (read_back.h).
   std::vector<base::TopicName> read_back;
   // For a source that cannot be made to reject writes (Apache Kafka), the end offsets of its

@@ -46,6 +46,8 @@ SourceIdentityCheck check_source_identity(const metadata::Image& image, const st
     const bool is_witness = std::ranges::count(stored, id) > 0;
     if (config::is_copying(topic.state()) &&
         (state == wire::link_word::kMirroring || state == wire::link_word::kDraining)) {
+      // A source that has taken a topic over from this cluster was not set up since.
+      known = known || (same_id && topic.stored().mirror.since.has_value());
       (is_witness ? kept : others).push_back(std::move(id));
     } else if (is_witness) {
       known = known || (same_id && state == wire::link_word::kPromoted);

@@ -12,6 +12,7 @@
 #include "links/plan.h"
 #include "links/restored_term.h"
 #include "links/settings_plan.h"
+#include "links/start_plan.h"
 #include "links/stops.h"
 #include "links/succession.h"
 #include "links/trim_plan.h"
@@ -255,12 +256,6 @@ void note_synced(TopicState& next, const Situation& situation, const LocalTopic&
   if (all) next.mirror.synced = then;
 }
 
-// A log may start at 0 although its link has begun later.
-base::Offset first_copied(const PartitionReport& report, const CopyNote& note) {
-  const bool has_gap = note.earlier_skips > 0 || !std::ranges::all_of(note.skips, &Skip::compacted);
-  return has_gap ? report.log_start : std::max(report.log_start, note.owed_from);
-}
-
 // Records before the mirror's first one have no place in its log. They count as skipped, so no
 // command claims to have them.
 Plan seal(const Situation& situation, const LocalTopic& local, const SourceTopic& source) {
@@ -454,7 +449,8 @@ wire::VisitSourceRequest::Topic visit_for(const metadata::Image& image, const Li
   visit.name = source.name;
   visit.topic_id = source.id;
   const std::optional<LocalTopic> local = LocalTopic::find(image, source.name.view());
-  visit.copies = !local;
+  visit.copies =
+      !local && !passes_side_topic(link.get(wire::link_setting::kTopics), source.name.view());
   if (!local) return visit;
   visit.copy_id = local->id();
   if (!config::is_copying(local->state()) || local->link() != link.name ||

@@ -44,6 +44,8 @@ struct SourceTopic {
   std::size_t replicas = 0;
   // The topic's configs that a mirror copies.
   config::Values settings;
+  // The keys of `settings` whose values are defaults of the source's brokers.
+  std::set<std::string, std::less<>> defaulted;
   // The settings moldau.link.*, moldau.residency and moldau.fork.epoch. Only a Moldau source sends
   // them.
   config::Values linked;
@@ -56,6 +58,8 @@ struct SourceTopic {
   // The offsets of the first records that are within the source's retention.ms. They are fetched
   // only if needs_starts() is true.
   Offsets starts;
+  // The log start offsets, which are fetched once a switchover knows `ends`.
+  Offsets log_starts;
   std::string cluster_id;
   // The leader epoch of each partition. Only Moldau 0.9.0 and later sends them.
   std::vector<base::LeaderEpoch> leader_epochs;
@@ -76,7 +80,7 @@ struct Situation {
   std::string cluster_id;
   // The topics that their links' patterns do not match any more. Null means that there are none.
   const LeftOut* left_out = nullptr;
-  // This cluster's broker defaults for the topic configs that mirrors copy.
+  // This cluster's broker defaults for the topic configs that mirrors copy; empty if unknown.
   config::Values defaults;
 };
 
@@ -125,6 +129,9 @@ void take_visit(SourceTopic& topic, wire::VisitSourceResponse::Topic& told,
 // Returns the name of the side topic, TOPIC.diverged-STEP, in which the records that `topic` is
 // about to truncate are saved. STEP is the current value of the topic's TopicState::step.
 [[nodiscard]] std::string side_topic_name(const LocalTopic& topic);
+// Reports whether the name is that of a side topic which a link with this pattern does not copy.
+// Its records have left their topic, so only a pattern that spells "diverged" asks for them.
+[[nodiscard]] bool passes_side_topic(std::string_view pattern, std::string_view name);
 // Returns the value of TopicState::tail_of by which a topic TOPIC.diverged-N says that it holds the
 // truncated records of `topic`.
 [[nodiscard]] TailOf tail_mark(const LocalTopic& topic);

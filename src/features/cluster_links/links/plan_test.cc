@@ -10,6 +10,7 @@
 #include "links/description.h"
 #include "links/promotion_record.h"
 #include "links/settings_plan.h"
+#include "links/start_plan.h"
 #include "links/state_test.h"
 #include "links/stops.h"
 #include "links/succession.h"
@@ -315,6 +316,63 @@ TEST_F(LinkPlan, ASwitchoverNotesWhatLiesBeforeTheMirrorsStart) {
   const Skip lacking = notes_of(local(), link_.name).at(0).note.skips.at(0);
   EXPECT_EQ(lacking.from, Offset(2));
   EXPECT_EQ(lacking.to, Offset(6));
+}
+
+TEST_F(LinkPlan, ASwitchoverTakesOnlyAStartThatHasRisenWhileTheSourceWrote) {
+  make_mirror(LinkState::kDraining);
+  report(10, 10);
+  const auto planned = [&] {
+    return plan_starts(link_, local(), reports_, source_.state, {Offset(4)});
+  };
+  EXPECT_EQ(planned().starts, Offsets{Offset(4)});
+  HistoryState& history = source_.state.history;
+  history.restored = promotion_history_of(source_);
+  EXPECT_TRUE(planned().keeps && planned().starts.empty());
+  // An earlier release has promoted it, and left what a promotion before that had noted.
+  history.parent = "second";
+  history.log_starts = {.term = "first", .held = {Offset(0)}};
+  EXPECT_TRUE(planned().keeps && planned().starts.empty());
+  history.log_starts = {.term = "second", .held = {Offset(4)}};
+  EXPECT_TRUE(planned().keeps && planned().starts.empty());
+  history.log_starts.held = {Offset(3)};
+  EXPECT_TRUE(planned().deletes && !planned().keeps);
+  put("cleanup.policy", "compact");
+  EXPECT_TRUE(planned().keeps && planned().starts.empty());
+}
+
+TEST_F(LinkPlan, APromotionDropsOnlyTheDefaultsThatAreStillCopies) {
+  make_mirror(LinkState::kMirror);
+  source_.cluster_id = "eu";
+  source_.settings = {{"cleanup.policy", "compact,delete"},
+                      {"retention.ms", "5"},
+                      {"retention.bytes", "-1"},
+                      {"delete.retention.ms", "7"}};
+  source_.defaulted = {"cleanup.policy", "retention.ms", "delete.retention.ms"};
+  store(mirror().changes.at(0));
+  put("delete.retention.ms", "8");
+  const auto dropped = [&](config::Values defaults) {
+    Situation here = situation();
+    here.defaults = std::move(defaults);
+    Change change;
+    TopicState next = local().stored();
+    drop_copied_defaults(change, next, here, local());
+    std::vector<std::string> keys;
+    for (const auto& setting : change.settings) keys.push_back(setting.name);
+    return keys;
+  };
+  EXPECT_EQ(dropped({{"cleanup.policy", "compact,delete"},
+                     {"retention.ms", "6"},
+                     {"retention.bytes", "-1"},
+                     {"delete.retention.ms", "8"}}),
+            std::vector<std::string>{"cleanup.policy"});
+  EXPECT_TRUE(dropped({}).empty());
+}
+
+TEST(SideTopicNames, OnlyAPatternThatSpellsThemCopiesThem) {
+  EXPECT_TRUE(passes_side_topic(".*", "orders.diverged-12"));
+  EXPECT_FALSE(passes_side_topic("orders.diverged-.*", "orders.diverged-12"));
+  for (const char* name : {"orders", "12", "orders.diverged-", "orders.diverged-2a", "diverged-2"})
+    EXPECT_FALSE(passes_side_topic(".*", name)) << name;
 }
 
 TEST_F(LinkPlan, AMirrorIsStoppedWhileItsSourceIsCutOffFromTheWriter) {

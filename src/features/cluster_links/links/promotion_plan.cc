@@ -9,6 +9,7 @@
 #include "links/former_table.h"
 #include "links/merge_history.h"
 #include "links/plan.h"
+#include "links/settings_plan.h"
 #include "links/stops.h"
 #include "links/stored_cut.h"
 #include "links/succession.h"
@@ -24,6 +25,7 @@ using LeaderReports = std::vector<const PartitionReport*>;
 
 // So that the longest suffix fits into the name of a topic.
 constexpr std::size_t kSideTopicStemMax = 215;
+constexpr std::string_view kSideTopicInfix = ".diverged-";
 
 bool all_committed(const LeaderReports& reports) {
   return std::ranges::all_of(
@@ -34,13 +36,18 @@ bool all_committed(const LeaderReports& reports) {
 Change note_boundary(const Situation& situation, const LocalTopic& topic,
                      const LeaderReports& reports) {
   Offsets ends;
+  Offsets starts;
   std::int64_t open = 0;
   for (const PartitionReport* report : reports) {
     ends.push_back(report->end);
+    starts.push_back(report->log_start);
     open += report->open_transactions;
   }
   TopicState next = topic.next_step(Closing{.ends = ends});
   next.history.aborted = open;
+  // An old leader tells no log start offset.
+  const bool knows_starts = std::ranges::count(starts, base::kNoOffset) == 0 && can_store(starts);
+  next.history.log_starts = knows_starts ? Inherited{topic.term(), std::move(starts)} : Inherited();
   const std::optional<TopicCut> cut = cut_of(*situation.image, topic);
   next.history.committers = cut ? cut->committers : "";
   next.history.tails.clear();
@@ -71,8 +78,11 @@ Change begin_term(const Situation& situation, const LocalTopic& topic) {
   next.mirror.synced.reset();
   next.mirror.filling = Filling::kNo;
   next.source_rules.erase(next.link);
+  next.mirror.kept_at = 0;
   if (next.link == kOwnCluster) next.link.clear();
-  Change change = topic.change_to(next);
+  Change change = topic.change();
+  drop_copied_defaults(change, next, situation, topic);
+  topic.write(change, next);
   drop_copied_cut(change, topic);
   return change;
 }
@@ -234,7 +244,14 @@ bool is_in_transition(config::LinkState state) {
 }
 
 std::string side_topic_name(const LocalTopic& topic) {
-  return topic.name().substr(0, kSideTopicStemMax) + ".diverged-" + std::to_string(topic.step());
+  return topic.name().substr(0, kSideTopicStemMax) + std::string(kSideTopicInfix) +
+         std::to_string(topic.step());
+}
+
+bool passes_side_topic(std::string_view pattern, std::string_view name) {
+  const std::size_t stem = name.find_last_not_of("0123456789") + 1;
+  return stem < name.size() && name.substr(0, stem).ends_with(kSideTopicInfix) &&
+         !pattern.contains("diverged");
 }
 
 TailOf tail_mark(const LocalTopic& topic) { return {topic.name(), topic.id()}; }

@@ -46,6 +46,10 @@ constexpr std::array<std::string_view, 5> kCleanupSettings = {
     "cleanup.policy", "retention.ms", "retention.bytes", "min.compaction.lag.ms",
     "max.compaction.lag.ms"};
 
+// Only these make a log start offset rise.
+constexpr std::array<std::string_view, 3> kExpirySettings = {"cleanup.policy", "retention.ms",
+                                                             "retention.bytes"};
+
 bool lists_setting(const auto& names, std::string_view key) {
   return std::ranges::count(names, key) > 0;
 }
@@ -76,6 +80,43 @@ std::string setting_in(const config::Values& values, std::string_view key) {
 std::string setting_here(const Situation& situation, const LocalTopic& topic,
                          std::string_view key) {
   return setting_in(topic.settings().contains(key) ? topic.settings() : situation.defaults, key);
+}
+
+bool lists_expiry_setting(const SettingNames& names) {
+  return std::ranges::find_first_of(names, kExpirySettings) != names.end();
+}
+
+// An entry of MirrorState::defaults, up to its cluster id.
+std::string default_entry(std::string_view key, std::string value) {
+  std::ranges::replace(value, ',', '+');
+  return std::string(key) + "=" + value + "@";
+}
+
+// The id of the cluster from whose defaults a topic in that state has the value.
+std::optional<std::string> origin_of_default(const TopicState& state, std::string_view key,
+                                             const std::string& value) {
+  const std::string stem = default_entry(key, value);
+  for (const std::string& entry : state.mirror.defaults) {
+    if (entry.starts_with(stem)) return entry.substr(stem.size());
+  }
+  return std::nullopt;
+}
+
+// `after` has the settings that the mirror is about to have, and `taken` those from the source.
+void note_defaults(TopicState& next, const config::Values& after, const config::Values& taken,
+                   const SourceTopic& source) {
+  std::vector<std::string> entries;
+  for (const auto& [key, value] : after) {
+    if (config::is_link_key(key)) continue;
+    std::optional<std::string> origin = source.cluster_id;
+    if (!taken.contains(key)) {
+      origin = origin_of_default(next, key, value);
+    } else if (source.settings.contains(key) && !source.defaulted.contains(key)) {
+      origin = origin_of_default(source.state, key, value);
+    }
+    if (origin) entries.push_back(default_entry(key, value) + *origin);
+  }
+  next.mirror.defaults = std::move(entries);
 }
 
 bool keeps_less(std::string_view key, std::string_view value, std::string_view than) {
@@ -172,6 +213,7 @@ void take_settings(Change& change, TopicState& next, const Situation& situation,
   const config::Values& stored = mirror == nullptr ? none : mirror->settings();
   const SettingNames own = own_settings_of(link);
   SettingNames& kept = next.mirror.kept_settings;
+  if (lists_expiry_setting(kept)) next.mirror.kept_at = next.step;
   std::erase_if(kept, [&](const std::string& key) {
     return mirror == nullptr || !has_to_keep(situation, *mirror, source, key);
   });
@@ -192,9 +234,10 @@ void take_settings(Change& change, TopicState& next, const Situation& situation,
     }
   }
 
+  std::erase_if(wanted, [&](const auto& one) { return !follows(one.first); });
   for (const auto& [key, value] : wanted) {
     const auto now = stored.find(key);
-    if (!follows(key) || (now != stored.end() && now->second == value)) continue;
+    if (now != stored.end() && now->second == value) continue;
     set(change, key, value);
     // A shorter retention deletes like a trim, so it explains no gap until the mirror has caught up
     // again. A table needs that time to tell whether it has missed tombstones.
@@ -203,12 +246,37 @@ void take_settings(Change& change, TopicState& next, const Situation& situation,
       next.mirror.synced.reset();
   }
   for (const auto& [key, value] : stored) {
-    if (follows(key) && is_mirrored_key(key) && !key.starts_with("moldau.") &&
-        !wanted.contains(key)) {
+    if (!follows(key) || !is_mirrored_key(key) || wanted.contains(key)) continue;
+    // An operator may turn a feature on for the mirror alone, and no link takes that back.
+    if (key.starts_with("moldau.")) {
+      next.mirror.own_settings.push_back(key + "=" + value);
+    } else {
       set(change, key, std::nullopt);
     }
   }
+  note_defaults(next, settings_after(stored, change), wanted, source);
   take_rule(change, next, link, source, stored);
+}
+
+void drop_copied_defaults(Change& change, TopicState& next, const Situation& situation,
+                          const LocalTopic& mirror) {
+  if (situation.defaults.empty()) return;
+  config::Values left = mirror.settings();
+  for (const auto& [key, value] : mirror.settings()) {
+    const auto origin = origin_of_default(next, key, value);
+    if (origin &&
+        (origin == situation.cluster_id || value == setting_in(situation.defaults, key))) {
+      set(change, key, std::nullopt);
+      left.erase(key);
+    }
+  }
+  note_defaults(next, left, {}, {});
+}
+
+bool has_own_retention(const LinkSpec& link, const LocalTopic& mirror) {
+  const MirrorState& state = mirror.stored().mirror;
+  return state.kept_at > 0 || lists_expiry_setting(state.kept_settings) ||
+         lists_expiry_setting(own_settings_of(link));
 }
 
 void keep_settings(Change& change, TopicState& next, const Situation& situation,

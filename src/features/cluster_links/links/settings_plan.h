@@ -30,6 +30,12 @@ inline constexpr std::string_view kNotShortened =
 // the mirror's next link state. `mirror` is null if `change` creates the mirror.
 void take_settings(Change& change, TopicState& next, const Situation& situation,
                    const LinkSpec& link, const LocalTopic* mirror, const SourceTopic& source);
+// Removes, at a promotion, the configs that the mirror has only as copies of defaults, if this
+// cluster's default is the same or is the original. The topic then follows this cluster's defaults.
+void drop_copied_defaults(Change& change, TopicState& next, const Situation& situation,
+                          const LocalTopic& mirror);
+// Reports whether the mirror may have kept records for longer than its source, on purpose.
+[[nodiscard]] bool has_own_retention(const LinkSpec& link, const LocalTopic& mirror);
 // Chooses the configs for which a topic keeps its own value when `change` gives it another source,
 // and lists them in `next`. It keeps a config if the source's value applies only to the source's
 // cluster, or would delete records sooner.

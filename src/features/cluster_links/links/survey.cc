@@ -99,6 +99,13 @@ config::Values Survey::settings_of(const Surveyed& topic) const {
   return values;
 }
 
+std::set<std::string, std::less<>> Survey::defaulted_of(const Surveyed& topic) const {
+  std::set<std::string, std::less<>> keys;
+  for (const auto& [key, value] : defaults_) keys.insert(key);
+  for (const auto& setting : topic.settings) keys.erase(setting.name);
+  return keys;
+}
+
 std::optional<VisitResponse> VisitMemory::recall(const Question& question,
                                                  base::Instant now) const {
   const auto at = kept_.find(question.asked.name);

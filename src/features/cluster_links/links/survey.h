@@ -9,6 +9,8 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -47,6 +49,8 @@ class Survey {
   [[nodiscard]] const std::map<base::TopicName, Surveyed>& topics() const { return topics_; }
   // Returns the topic's configs that a mirror copies, with the source's defaults filled in.
   [[nodiscard]] config::Values settings_of(const Surveyed& topic) const;
+  // Returns the keys for which settings_of() fills in a default.
+  [[nodiscard]] std::set<std::string, std::less<>> defaulted_of(const Surveyed& topic) const;
 
  private:
   static constexpr std::size_t kParts = 32;

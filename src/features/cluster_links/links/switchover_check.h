@@ -22,6 +22,8 @@ struct SeenTopic {
   std::size_t partitions = 0;
   // True if the link's pattern matches the topic.
   bool matches = false;
+  // True if the source says that no topic has this name. It may also hide a topic by its ACLs.
+  bool deleted = false;
   // True if the link's principal has AlterConfigs on the topic.
   bool may_alter = true;
   // Says why the source gave no more information, or why its end offsets are unusable; empty if

@@ -1,0 +1,17 @@
+// Prepares the consumer groups of mirrors for a failover. The code runs on event loop 0.
+#pragma once
+
+#include <vector>
+
+#include "linker/local_cluster.h"
+#include "links/switchover_check.h"
+
+namespace moldau::linker {
+
+// Raises each copied offset that lies below its log start offset, where auto.offset.reset could
+// make the group skip all records. Yields a remark for each group that begins at a log start
+// offset. No failover waits long for a coordinator or a leader, so this may miss groups.
+rt::Task<std::vector<links::Remark>> bring_groups_into_logs(LocalCluster* local_cluster,
+                                                            std::vector<base::TopicName> mirrors);
+
+}  // namespace moldau::linker

@@ -1,0 +1,55 @@
+#include "links/start_plan.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "links/settings_plan.h"
+#include "links/stops.h"
+
+namespace moldau::links {
+namespace {
+
+// The log start offsets with which the source began to take writes. It may never have had the
+// records below, or have deleted them as a mirror, so the former writer may have their last copy.
+// Nothing if they are unknown, as after a restore.
+std::optional<Offsets> first_starts_of(const TopicState& source) {
+  const HistoryState& history = source.history;
+  if (!history.parent.empty()) {
+    return history.log_starts.term == history.parent ? std::optional(history.log_starts.held)
+                                                     : std::nullopt;
+  }
+  return history.restored ? std::nullopt : std::optional(Offsets());
+}
+
+}  // namespace
+
+base::Offset first_copied(const PartitionReport& report, const CopyNote& note) {
+  const bool has_gap = note.earlier_skips > 0 || !std::ranges::all_of(note.skips, &Skip::compacted);
+  return has_gap ? report.log_start : std::max(report.log_start, note.owed_from);
+}
+
+StartPlan plan_starts(const LinkSpec& link, const LocalTopic& mirror, const Reports& reports,
+                      const TopicState& source, const Offsets& log_starts) {
+  const std::optional<Offsets> first = first_starts_of(source);
+  const std::string_view policy = mirror.get("cleanup.policy");
+  const bool follows = first && !has_own_retention(link, mirror) &&
+                       (policy.contains("delete") || !policy.contains("compact"));
+  const std::vector<StoredNote> notes = notes_of(mirror, mirror.link());
+  StartPlan plan;
+  for (std::size_t i = 0; i < std::min(log_starts.size(), mirror.partitions()); ++i) {
+    const PartitionReport* report = reports.of(mirror, i);
+    if (report == nullptr || report->log_start < base::Offset(0) ||
+        log_starts[i] <= report->log_start) {
+      continue;
+    }
+    const bool takes = follows && log_starts[i] > offset_at(*first, i);
+    if (log_starts[i] > first_copied(*report, notes[i].note))
+      (takes ? plan.deletes : plan.keeps) = true;
+    if (!takes) continue;
+    plan.starts.resize(mirror.partitions(), base::kNoOffset);
+    plan.starts[i] = log_starts[i];
+  }
+  return plan;
+}
+
+}  // namespace moldau::links

@@ -1,0 +1,218 @@
+"""What a promotion takes along and what it leaves: defaults, deletions, and the offsets of groups
+that wait. test_twin.py compares the result of whole drills."""
+
+import json
+import os
+
+from harness import expect, guards
+from regions import Region
+from test_cut import open_transaction
+from test_incomplete_lists import OPEN_ACLS, deny
+from test_promotion import offset_in_transaction
+
+AUTO_CREATES = {"auto.create.topics.enable": "true"}
+
+
+def link_both_ways(eu, us, topics, *options):
+    for topic in topics:
+        eu.create_topic(topic, 1)
+        eu.write(topic, "abcd")
+    us.link_from(eu, ".*", *options)
+    us.wait_for_no_lag("eu", *topics)
+    eu.link_from(us, ".*")
+
+
+def switch(to, source, topic="t"):
+    to.wait_for_no_lag(source.name, topic)
+    report = to.query("link", "switchover", source.name)
+    source.wait_for_no_lag(to.name, topic)
+    return report
+
+
+def trim(region, topic, before):
+    region.run("topic", "trim", topic, "--before", before, "--execute")
+
+
+def own_settings(region, topic):
+    (described,) = region.query("topic", "describe", topic)
+    return {key: value for key, value in described["configs"].items()
+            if not key.startswith("moldau.link.")}
+
+
+def names(region):
+    return {each["topic"] for each in region.query("topic", "list")}
+
+
+@guards("links")
+def test_a_default_returns_as_a_default_from_a_standby_with_other_defaults(folder):
+    with Region(folder, "eu", settings={"log.retention.ms": 86_400_000}) as eu, Region(
+            folder, "us", settings={"log.retention.ms": 3_600_000,
+                                    "message.max.bytes": 5_000_000}) as us:
+        link_both_ways(eu, us, ["t"])
+        eu.run("config", "set", "topic", "t", "retention.bytes=-1")
+        us.run("config", "set", "topic", "t", "moldau.lookup=true")
+        switch(us, eu)
+        kept = own_settings(us, "t")
+        expect(kept["retention.ms"] == "86400000" and "cleanup.policy" not in kept, kept)
+        eu.run("config", "set", "broker", "all", "log.retention.ms=2d")
+        switch(eu, us)
+        expect(own_settings(eu, "t") == {"retention.bytes": "-1"}, own_settings(eu, "t"))
+
+
+@guards("links")
+def test_a_switchover_takes_trims_along_in_both_directions(folder):
+    with Region(folder, "eu", nodes=3) as eu, Region(folder, "us") as us:
+        link_both_ways(eu, us, ["t", "whole"])
+        expect(us.query("link", "switchover", "eu", "--dry-run")["topics_trimmed"] == [], "named")
+        trim(eu, "t", 1)
+        look = us.query("link", "switchover", "eu", "--dry-run")
+        expect((look["topics_trimmed"], us.values("t")) == (["t"], list("abcd")), look)
+        report = switch(us, eu)
+        expect(report["nothing_lost"] and report["topics_untrimmed"] == [], report)
+        expect((us.values("t"), us.values("whole")) == (list("bcd"), list("abcd")), us.values("t"))
+        trim(us, "t", 3)
+        switch(eu, us)
+        expect(eu.values("t") == ["d"], eu.values("t"))
+
+
+@guards("links")
+def test_a_switchover_keeps_what_only_the_standby_had_deleted(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        link_both_ways(eu, us, ["t", "shortened"])
+        trim(us, "t", 2)
+        eu[1].kill()
+        us.run("link", "failover", "eu")
+        us.run("config", "set", "topic", "shortened", "retention.ms=1h")
+        trim(us, "shortened", 2)
+        eu.start()
+        eu.wait_for_state("us", "shortened", "mirroring", "does not shorten")
+        us.run("config", "set", "topic", "shortened", "retention.ms=7d")
+        eu.wait("the retention is followed again", lambda: not any(
+            each["problem"] for each in eu.link("us")["topics"]))
+        report = switch(eu, us)
+        expect(report["topics_untrimmed"] == ["shortened", "t"], report)
+        expect(eu.values("t") == eu.values("shortened") == list("abcd"), eu.values("t"))
+
+
+@guards("links")
+def test_a_mirror_with_a_retention_of_its_own_keeps_trimmed_records_and_says_so(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        link_both_ways(eu, us, ["t"], "--own-settings", "retention.ms")
+        trim(eu, "t", "end")
+        said = us.run("link", "switchover", "eu").stderr
+        expect("deleted old records of t" in said and us.values("t") == list("abcd"), said)
+
+
+def test_a_switchover_leaves_out_a_deleted_topic_but_not_a_hidden_one(folder):
+    with Region(folder, "eu", settings=OPEN_ACLS) as eu, Region(folder, "us") as us:
+        link_both_ways(eu, us, ["t", "deleted", "hidden"])
+        eu.run("topic", "delete", "deleted")
+        deny(eu, "topic:hidden")
+        for topic in ("deleted", "hidden"):
+            us.wait_for_state("eu", topic, "stopped")
+        refused = us.run("link", "switchover", "eu", "--dry-run", "--json", status=1)
+        look = json.loads(refused.stdout)
+        expect([each["topic"] for each in look["obstacles"]] == ["hidden"], look)
+        us.refuses("deleted", "link", "switchover", "eu", "--topic", "deleted")
+        us.run("topic", "delete", "hidden")
+        report = switch(us, eu)
+        expect(report["nothing_lost"] and report["topics_deleted"] == ["deleted"], report)
+        expect(us.values("deleted") == list("abcd"), "the last copy is gone")
+        switch(eu, us)
+        expect("deleted" not in names(eu), "the deleted topic is back")
+
+
+def test_diverged_records_are_mirrored_only_by_a_pattern_that_spells_them(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        link_both_ways(eu, us, ["t"])
+        us.run("link", "pause", "eu")
+        us.wait("the pause", lambda: us.link("eu")["state"] == "paused")
+        eu.run("link", "pause", "us")
+        us.run("link", "failover", "eu")
+        eu.write("t", ["lost"])
+        us.run("link", "resume", "eu")
+        eu.run("link", "resume", "us")
+        side = eu.wait_for_state("us", "t", "mirroring")["side_topic"]
+        switch(eu, us)
+        report = switch(us, eu)
+        expect(report["nothing_lost"] and side not in names(us), report)
+        us.run("link", "alter", "eu", "--topics", r"t|t\.diverged-.*")
+        us.wait_for_no_lag("eu", side)
+
+
+def test_only_a_cluster_that_writes_a_links_topics_creates_more_by_itself(folder):
+    def asks_for(region, topic, *options):
+        return region.run("produce", topic, *options, text="a\n", status=None).returncode == 0
+
+    with Region(folder, "eu", settings=AUTO_CREATES) as eu, Region(
+            folder, "us", settings=AUTO_CREATES) as us:
+        link_both_ways(eu, us, ["t"])
+        us.run("link", "alter", "eu", "--topics", "t.*")
+        expect(not asks_for(us, "t1", "--timeout", 1) and "t1" not in names(us), names(us))
+        expect(asks_for(eu, "t1") and asks_for(us, "local"), "a topic is not created")
+        us.wait_for_no_lag("eu", "t1")
+        # Both clusters have mirrors now, and both write.
+        eu.wait_for_no_lag("us", "local")
+        expect(asks_for(eu, "t2") and not asks_for(us, "t3", "--timeout", 1), names(us))
+        us.run("link", "failover", "eu")
+        expect(asks_for(us, "t4"), "the promoted cluster creates no topic")
+
+
+@guards("link-cut")
+def test_no_group_skips_records_after_a_failover_while_a_mirror_lags(folder):
+    def read_by(region, group, *options):
+        return region.run("consume", "t", "--group", group, *options).stdout.split()
+
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        eu.run("topic", "create", "t", "large", "--partitions", 1)
+        eu.write("t", "abcd")
+        eu.write("large", [os.urandom(500).hex() for _ in range(8000)], "--batch-bytes", 16000)
+        read_by(eu, "old", "--from", "beginning", "--count", 2)
+        read_by(eu, "outrun", "--from", "beginning", "--count", 1)
+        us.link_from(eu, "t", "--bytes-per-second", 10_000)
+        us.wait("the first offsets", lambda: (us.committed("old"), us.committed("outrun")) == (
+            {("t", 0): 2}, {("t", 0): 1}))
+        us.run("link", "alter", "eu", "--topics", "t|large")
+        us.wait_for_state("eu", "large", "mirroring")
+        read_by(eu, "old", "--count", 1)
+        # A new manager knows no offset that may be copied, and must leave those that are there.
+        us[1].stop()
+        us.start()
+        read_by(eu, "new", "--from", "beginning", "--count", 3)
+        us.wait("the new group has an offset", lambda: us.committed("new") == {("t", 0): 0})
+        expect(us.committed("old") == {("t", 0): 2}, us.committed("old"))
+        eu[1].kill()
+        trim(us, "t", 2)
+        report = json.dumps(us.query("link", "failover", "eu")["state_left_out"])
+        for group in ("new", "outrun", "old"):
+            expect(f"group {group} begins at the first offset" in report, report)
+            expect(read_by(us, group, "--from", "end", "--exit") == ["c", "d"], group)
+
+
+def test_a_dry_run_names_what_the_switchover_would_wait_for(folder):
+    def waits():
+        look = us.query("link", "switchover", "eu", "--dry-run")
+        return {each["topic"]: each["reason"] for each in look["waits"]}
+
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        link_both_ways(eu, us, ["t", "input", "quiet"])
+        eu.run("consume", "t", "--group", "g", "--from", "beginning", "--exit")
+        eu.run("group", "reset", "job", "--topic", "input", "--to", "beginning", "--execute")
+        us.wait("the offset", lambda: us.committed("g") == {("t", 0): 4})
+        expect(waits() == {}, waits())
+        with open_transaction(eu, "t", "open"), offset_in_transaction(
+                eu, eu.bootstrap, "job", "input", 2):
+            found = waits()
+            expect(set(found) == {"t", "input"} and "from offset 4" in found["t"] and
+                   "group job" in found["input"], found)
+        us.wait("nothing to wait for", lambda: waits() == {})
+
+
+def test_a_dry_run_names_partitions_without_a_leader(folder):
+    with Region(folder, "eu", nodes=3) as eu, Region(folder, "us") as us:
+        eu.create_topic("t", 3, "--replication-factor", 1)
+        us.link_from(eu, "t", "--groups", "")
+        us.wait_for_no_lag("eu", "t")
+        eu.leader("t", 1).stop()
+        said = us.run("link", "switchover", "eu", "--dry-run", status=None).stderr
+        expect("Partition 1 has no leader" in said, said)
