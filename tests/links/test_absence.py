@@ -164,7 +164,7 @@ def test_a_rejoin_passes_over_the_name_of_a_mirrored_side_topic(folder):
         back_up(eu)
         eu.write("t", ["lost"])
         for region, source in ((us, eu), (ap, us)):
-            region.link_from(source, "t.*")
+            region.link_from(source, "t|t.diverged-.*")
             region.wait_for_no_lag(source.name, "t")
         restore(eu)
         for region, source in ((us, eu), (ap, us)):

@@ -97,7 +97,7 @@ def test_an_offset_outside_of_transactions_stays_behind_a_cut_that_is_held(folde
         eu[1].kill()
         fail_over(us, "eu")
         expect(us.committed("job") == {("orders", 0): 1}, us.committed("job"))
-        expect("late" not in us.run("group", "list").stdout, "a first offset is ahead of the cut")
+        expect(us.committed("late") == {("orders", 0): 0}, "a first offset is ahead of the cut")
 
 
 @guards("link-cut")

@@ -82,6 +82,7 @@ def test_a_switchover_looks_first_and_names_what_it_leaves_out(folder):
         us.wait_for_no_lag("eu", "orders", "gone")
         # The link may not have noticed this yet.
         eu.run("topic", "delete", "gone")
+        eu.create_topic("gone", 1)
         look = json.loads(us.run("link", "switchover", "eu", "--dry-run", "--json",
                                  status=1).stdout)
         expect(named(look["obstacles"]) == ["gone"], look)
@@ -93,7 +94,8 @@ def test_a_switchover_looks_first_and_names_what_it_leaves_out(folder):
         us.run("link", "delete", "eu")
         found = us.run("check", "--json", status=None).stdout
         expect("mirror-without-link" in found and "link failover eu" in found, found)
-        us.run("topic", "delete", "gone")
+        for region in (eu, us):
+            region.run("topic", "delete", "gone")
         us.link_from(eu, ".*")
         us.wait_for_no_lag("eu", "orders")
         done = us.run("link", "switchover", "eu")

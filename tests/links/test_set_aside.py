@@ -39,7 +39,7 @@ def test_diverged_records_reach_only_who_names_them_and_may_read_their_topic(fol
           Region(folder, "us") as us):
         eu.create_topic("pay", 1)
         eu.set_user("ann", "secret")
-        us.link_from(eu, "pay.*")
+        us.link_from(eu, "pay|pay.diverged-.*")
         us.wait_for_no_lag("eu", "pay")
         us[1].stop()
         eu.write("pay", ["lost"])
