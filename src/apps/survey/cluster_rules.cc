@@ -33,7 +33,7 @@ void brokers_away(const CheckFacts& facts, Findings& found) {
       found.push_back({.gravity = Gravity::kNote,
                        .rule = "single-view",
                        .what = "this listener shows the cluster as one broker",
-                       .why = "It hides brokers that are down, and replicas that are out of sync.",
+                       .why = "It hides which brokers are down, and which lead.",
                        .fix = "connect to a listener without moldau.routing.view=single"});
     }
     if (broker.fenced) {

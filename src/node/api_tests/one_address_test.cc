@@ -203,7 +203,7 @@ TEST_F(OneAddress, SoftwareThatIsNotKnownToCopeSeesOneNode) {
   };
   EXPECT_EQ(nodes_for("apache-kafka-java", "unknown"), 3U);
   EXPECT_EQ(nodes_for("librdkafka", "2.10.0"), 3U);
-  EXPECT_EQ(nodes_for("sarama", "v1.46.3"), 3U);
+  EXPECT_EQ(nodes_for("sarama", "v1.60.1"), 1U);
   EXPECT_EQ(nodes_for("librdkafka", "2.9.9"), 1U);
   EXPECT_EQ(nodes_for("kgo", "unknown"), 1U);
   EXPECT_EQ(nodes_for("confluent-kafka-python", "2.8.0-rdkafka-2.10.1"), 3U);
@@ -216,41 +216,10 @@ TEST_F(OneAddress, SoftwareThatIsNotKnownToCopeSeesOneNode) {
   EXPECT_EQ(metadata.brokers.at(0).host, "kafka.example");
   for (const auto& partition : metadata.topics.at(0).partitions) {
     EXPECT_EQ(partition.leader_id.value(), kOneVirtualNode);
-    EXPECT_EQ(partition.isr_nodes, std::vector{base::BrokerId(kOneVirtualNode)});
+    EXPECT_EQ(partition.isr_nodes.size(), 3U);
+    EXPECT_EQ(std::ranges::count(partition.isr_nodes, partition.leader_id), 1);
   }
   EXPECT_EQ(find(channel, 0).coordinators.at(0).node_id.value(), kOneVirtualNode);
-}
-
-class OneAddressWithThreeReplicas : public OneAddress {
- protected:
-  explicit OneAddressWithThreeReplicas(const char* factor = "3")
-      : OneAddress(TestCluster::Settings{{"default.replication.factor", factor}}) {}
-
-  int replicas_created_by(const std::string& release, std::int16_t wanted) {
-    Channel* channel = land_on(2);
-    EXPECT_EQ(introduce(channel, "librdkafka", release), ErrorCode::kNone);
-    wire::CreateTopicsRequest request;
-    request.timeout_ms = 20s;
-    request.topics.push_back({.name = base::TopicName(release + "-" + std::to_string(wanted)),
-                              .num_partitions = 1,
-                              .replication_factor = wanted});
-    return ask<wire::CreateTopicsResponse>(channel, request).topics.at(0).replication_factor;
-  }
-};
-
-TEST_F(OneAddressWithThreeReplicas, OnlyTheSingleViewTakesOneReplicaAsTheDefault) {
-  EXPECT_EQ(replicas_created_by("2.8.2", 1), 3);
-  EXPECT_EQ(replicas_created_by("2.8.2", 2), 2);
-  EXPECT_EQ(replicas_created_by("2.11.1", 1), 1);
-}
-
-class OneAddressWithTooFewBrokers : public OneAddressWithThreeReplicas {
- protected:
-  OneAddressWithTooFewBrokers() : OneAddressWithThreeReplicas("5") {}
-};
-
-TEST_F(OneAddressWithTooFewBrokers, TheSingleViewGetsOneReplica) {
-  EXPECT_EQ(replicas_created_by("2.8.2", 1), 1);
 }
 
 // It does so on direct listeners too.

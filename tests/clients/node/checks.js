@@ -116,7 +116,7 @@ async function partitionsOf(client, topic) {
 }
 
 const create = (client, topic, numPartitions) =>
-  client.admin.createTopics({ topics: [{ topic, numPartitions, replicationFactor: 1 }] });
+  client.admin.createTopics({ topics: [{ topic, numPartitions, replicationFactor: -1 }] });
 
 async function checkCreate(client) {
   await create(client, "create", 3);

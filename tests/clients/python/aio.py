@@ -1,6 +1,7 @@
 """aiokafka through the checks of checks.py, which call it from outside of its event loop."""
 
 import asyncio
+import os
 import sys
 import threading
 
@@ -73,7 +74,9 @@ class Client:
         self.producers = {}
 
     def create(self, topic, partitions):
-        wanted = admin.NewTopic(topic, num_partitions=partitions, replication_factor=1)
+        # It cannot ask for the cluster's default.
+        replicas = 3 if "MATRIX_CLUSTER" in os.environ else 1
+        wanted = admin.NewTopic(topic, num_partitions=partitions, replication_factor=replicas)
         refuse_errors(wait(self.admin.create_topics([wanted])).topic_errors)
 
     def partitions(self, topic):

@@ -75,7 +75,7 @@ class Client:
         self.producers = {}
 
     def create(self, topic, partitions):
-        self.admin.create_topics({topic: {"num_partitions": partitions, "replication_factor": 1}})
+        self.admin.create_topics({topic: {"num_partitions": partitions, "replication_factor": -1}})
 
     def partitions(self, topic):
         [described] = self.admin.describe_topics([topic])

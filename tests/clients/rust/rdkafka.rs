@@ -126,7 +126,7 @@ impl Matrix {
     }
 
     fn make(&self, topic: &str, partitions: usize) -> Outcome {
-        let wanted = NewTopic::new(topic, partitions as i32, TopicReplication::Fixed(1));
+        let wanted = NewTopic::new(topic, partitions as i32, TopicReplication::Fixed(-1));
         let options = AdminOptions::new();
         let answer = self.runtime.block_on(self.admin.create_topics(&[wanted], &options))?;
         answer[0].as_ref().map(drop).or_else(|(_, error)| fail(error.to_string()))

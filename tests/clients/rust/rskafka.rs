@@ -17,7 +17,7 @@ async fn partition(client: &Client, topic: &str, number: i32) -> Outcome<Partiti
 
 async fn make(client: &Client, topic: &str, partitions: usize) -> Outcome {
     let controller = client.controller_client()?;
-    Ok(controller.create_topic(topic, partitions as i32, 1, WAIT_MS).await?)
+    Ok(controller.create_topic(topic, partitions as i32, -1, WAIT_MS).await?)
 }
 
 /// From a time on, or from the beginning.

@@ -184,8 +184,9 @@ class Reader:
 class Connection:
     """To this machine. With a user it logs in by PLAIN, and again after the server has closed."""
 
-    def __init__(self, port, user=None, password=None):
+    def __init__(self, port, user=None, password=None, client_id="test"):
         self.port, self.user, self.password = port, user, password
+        self.client_id = client_id.encode()
         self.stream = None
 
     def close(self):
@@ -209,7 +210,7 @@ class Connection:
             self.open()
         request = REQUESTS.get(api) or own_message("request", api)
         response = RESPONSES.get(api) or own_message("response", api)
-        frame = (struct.pack(">hhih4s", request.key, version, 1, 4, b"test")
+        frame = (struct.pack(">hhih", request.key, version, 1, len(self.client_id)) + self.client_id
                  + b"\0" * is_flexible(request, version)
                  + Writer(request, version, names or Names()).structure(request.body, given))
         try:

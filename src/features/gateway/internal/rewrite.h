@@ -2,6 +2,8 @@
 // the connection.
 #pragma once
 
+#include <cstdint>
+
 #include "gateway/internal/view.h"
 #include "server/request.h"
 #include "tunnel/tunnels.h"
@@ -18,6 +20,7 @@ struct Sight {
   ApiContext* shard;
   const tunnel::Tunnels* tunnels;
   View view;
+  std::int16_t api_version;
 };
 
 using Rewrite = Answer (*)(const Sight& sight, const RequestContext& context, Answer original);

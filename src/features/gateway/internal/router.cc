@@ -11,7 +11,6 @@
 #include "gateway/internal/frames.h"
 #include "gateway/internal/rewrite.h"
 #include "wire/api_versions_request.h"
-#include "wire/create_topics_request.h"
 #include "wire/registry.h"
 
 namespace moldau::broker::gateway {
@@ -43,18 +42,6 @@ Impatience impatience_of(wire::ApiKey key) {
 
 rt::Task<Answer> respond_with(Answer ready) { co_return ready; }
 
-// The single view shows one broker and one replica, and programs give their own topics as many
-// replicas as they see. The handler refuses a request that cannot be read.
-void take_one_replica_as_default(Request& request) {
-  wire::CreateTopicsRequest create;
-  wire::Reader in(request.frame.slice(request.body_from), decoded_bytes_max(request));
-  if (!decode(create, request.context.api_version, in)) return;
-  for (auto& topic : create.topics) {
-    if (topic.replication_factor == 1 && topic.assignments.empty()) topic.replication_factor = -1;
-  }
-  if (const auto frame = frame_of(request, create)) request.frame = frame->flatten();
-}
-
 }  // namespace
 
 Router::Router(ApiContext& shard, tunnel::Tunnels& tunnels, NewestMetadata& newest,
@@ -71,7 +58,8 @@ View Router::view(const RequestContext& context) const {
   if (listener.view == config::RoutingView::kAuto) {
     // An edge responds to ApiVersions itself, and tells the software when it opens the stream.
     const tunnel::Opening* edge = context.relayed;
-    real = copes_.value_or(edge != nullptr &&
+    real = needs_real_view(context.client_id) ||
+           copes_.value_or(edge != nullptr &&
                            copes_with_real_view(edge->software_name, edge->software_version));
   }
   return {!real, listener.advertised};
@@ -85,12 +73,6 @@ View Router::view(const RequestContext& context) const {
   if (key == wire::ApiKey::kShareFetch) return relay_share_fetch(this, std::move(request));
   if (key == wire::ApiKey::kShareAcknowledge) {
     return relay_share_acknowledge(this, std::move(request));
-  }
-  // A cluster with too few brokers for its default would refuse the topic.
-  if (key == wire::ApiKey::kCreateTopics && view(request.context).is_single() &&
-      std::cmp_greater_equal(shard_->image()->brokers().size(),
-                             shard_->broker().config().topics.replication_factor)) {
-    take_one_replica_as_default(request);
   }
   const Routing routing =
       shard_->apis().find(static_cast<std::int16_t>(key), ListenerKind::kBroker)->routing;
@@ -126,7 +108,10 @@ rt::Task<Answer> Router::serve_through_view(Request request) {
   if (request.context.api_key == wire::ApiKey::kApiVersions) hear_introduction(request);
   const RequestContext context = request.context;
   Answer original = co_await shard_->serve_request(std::move(request));
-  const Sight sight{.shard = shard_, .tunnels = tunnels_, .view = view(context)};
+  const Sight sight{.shard = shard_,
+                    .tunnels = tunnels_,
+                    .view = view(context),
+                    .api_version = context.api_version};
   co_return rewrite_of(context.api_key)(sight, context, std::move(original));
 }
 

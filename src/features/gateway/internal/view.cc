@@ -25,11 +25,15 @@ struct GoodSoftware {
 
 // Good clients are listed, not bad ones: the bindings of librdkafka give names of their own, and
 // librdkafka before 2.10 takes brokers at one address for one broker.
-constexpr std::array<GoodSoftware, 5> kGoodSoftware = {{{"apache-kafka-java", {0, 0}},
-                                                        {"moldau", {0, 0}},
-                                                        {"librdkafka", {2, 10}},
-                                                        {"kgo", {1, 21}},
-                                                        {"sarama", {1, 46}}}};
+// sarama keeps them apart, but programs use it to ask each broker for its groups, and it does not
+// tell which broker it means: they would get every group once for each broker.
+constexpr std::array<GoodSoftware, 4> kGoodSoftware = {
+    {{"apache-kafka-java", {0, 0}}, {"moldau", {0, 0}}, {"librdkafka", {2, 10}}, {"kgo", {1, 21}}}};
+
+// How the default client ids begin. These programs choose replicas from the list of brokers, and
+// kminion has no other sign of a dead broker. Each bears a group that is listed several times.
+constexpr std::array<std::string_view, 3> kProgramsThatNeedBrokers = {"terraform-provider-kafka",
+                                                                      "kafkactl", "kminion"};
 
 template <class Broker>
 void show_brokers(const View& view, std::vector<Broker>& brokers, base::BrokerId Broker::* id) {
@@ -40,12 +44,23 @@ void show_brokers(const View& view, std::vector<Broker>& brokers, base::BrokerId
   for (Broker& broker : brokers) view.show_address(broker);
 }
 
+// The virtual node takes the leader's place, and the other replicas keep their ids. So each list
+// keeps its length, and the leader is first only where it is the preferred one. Clients bear ids
+// that are not in the list of brokers, because a dead broker's is not there either.
 template <class PartitionEntry>
 void show_partition(const View& view, PartitionEntry& partition) {
-  partition.leader_id = view.node(partition.leader_id);
-  view.show_nodes(partition.replica_nodes);
-  view.show_nodes(partition.isr_nodes);
-  partition.offline_replicas.clear();
+  const base::BrokerId leader = partition.leader_id;
+  partition.leader_id = view.node(leader);
+  for (auto* ids : {&partition.replica_nodes, &partition.isr_nodes, &partition.offline_replicas}) {
+    std::ranges::replace(*ids, leader, partition.leader_id);
+  }
+}
+
+// Clients of version 0 look every replica up in the list of brokers.
+void leave_out_followers(wire::MetadataResponse::MetadataResponsePartition& partition) {
+  for (auto* ids : {&partition.replica_nodes, &partition.isr_nodes}) {
+    if (!ids->empty()) *ids = {kVirtualNode};
+  }
 }
 
 void show(const Sight& sight, wire::MetadataResponse& response) {
@@ -54,18 +69,17 @@ void show(const Sight& sight, wire::MetadataResponse& response) {
   if (!view.is_single()) return;
   response.controller_id = view.node(response.controller_id);
   for (auto& topic : response.topics) {
-    for (auto& partition : topic.partitions) show_partition(view, partition);
+    for (auto& partition : topic.partitions) {
+      show_partition(view, partition);
+      if (sight.api_version == 0) leave_out_followers(partition);
+    }
   }
 }
 
 void show(const Sight& sight, wire::DescribeTopicPartitionsResponse& response) {
   if (!sight.view.is_single()) return;
   for (auto& topic : response.topics) {
-    for (auto& partition : topic.partitions) {
-      show_partition(sight.view, partition);
-      partition.eligible_leader_replicas.emplace();
-      partition.last_known_elr.emplace();
-    }
+    for (auto& partition : topic.partitions) show_partition(sight.view, partition);
   }
 }
 
@@ -121,6 +135,11 @@ bool copes_with_real_view(std::string_view software, std::string_view version) {
   const ClientSoftware told = client_software(software, version);
   const auto* good = std::ranges::find(kGoodSoftware, told.name, &GoodSoftware::name);
   return good != kGoodSoftware.end() && told.release >= good->since;
+}
+
+bool needs_real_view(std::string_view client_id) {
+  return std::ranges::any_of(kProgramsThatNeedBrokers,
+                             [&](std::string_view start) { return client_id.starts_with(start); });
 }
 
 void keep_common_versions(wire::ApiVersionsResponse& ours,

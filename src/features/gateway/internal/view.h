@@ -21,6 +21,8 @@ inline constexpr base::BrokerId kVirtualNode{1'000'000'000};
 
 // Whether a client that names itself so in ApiVersions keeps brokers apart that share an address.
 [[nodiscard]] bool copes_with_real_view(std::string_view software, std::string_view version);
+// Whether the client id is that of a program which cannot do its work without the list of brokers.
+[[nodiscard]] bool needs_real_view(std::string_view client_id);
 
 class View {
  public:
@@ -29,9 +31,6 @@ class View {
   [[nodiscard]] bool is_single() const { return single_; }
   [[nodiscard]] base::BrokerId node(base::BrokerId id) const {
     return single_ && id.value() >= 0 ? kVirtualNode : id;
-  }
-  void show_nodes(std::vector<base::BrokerId>& ids) const {
-    if (single_ && !ids.empty()) ids = {kVirtualNode};
   }
   template <class Entry>
   void show_address(Entry& entry) const {

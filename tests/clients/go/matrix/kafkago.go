@@ -29,7 +29,7 @@ func newKafkaGo(bootstrap string) (client, error) {
 
 func (k *kafkaGo) create(ctx context.Context, topic string, partitions int) error {
 	created, err := k.client.CreateTopics(ctx, &kafka.CreateTopicsRequest{Topics: []kafka.TopicConfig{{
-		Topic: topic, NumPartitions: partitions, ReplicationFactor: 1}}})
+		Topic: topic, NumPartitions: partitions, ReplicationFactor: -1}}})
 	if err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ func newSarama(bootstrap string) (client, error) {
 }
 
 func (s *saramaClient) create(_ context.Context, topic string, partitions int) error {
-	detail := &sarama.TopicDetail{NumPartitions: int32(partitions), ReplicationFactor: 1}
+	detail := &sarama.TopicDetail{NumPartitions: int32(partitions), ReplicationFactor: -1}
 	return s.admin.CreateTopic(topic, detail, false)
 }
 

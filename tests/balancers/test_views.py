@@ -1,0 +1,136 @@
+"""What monitors and managers of topics learn at one address and at an edge, by their requests.
+tests/operators runs the programs themselves."""
+
+import contextlib
+import sys
+
+from balancers import ROOT, Edge, add_listener
+from harness import Cluster, expect
+
+sys.path.append(str(ROOT / "tests" / "kafka" / "refusals"))
+
+from messages import Connection
+
+VIRTUAL = 1_000_000_000
+# Until 1.47, sarama tells the version of the program.
+SINGLE_VIEW = [(), ("sarama", "v0.13.1"), ("sarama", "v1.60.1"), ("kgo", "v1.20.6"),
+               ("librdkafka", "2.0.2")]
+PLACES = {"orders": [[1, 2, 3], [2, 3, 1], [3, 1, 2]], "lone": [[3]]}
+GROUPS = ["a", "b", "c"]  # one for each partition of __consumer_offsets
+
+
+def ask(port, software, api, version, client_id="test", **given):
+    with contextlib.closing(Connection(port, client_id=client_id)) as connection:
+        if software:
+            connection.ask("ApiVersions", 3, client_software_name=software[0],
+                           client_software_version=software[1])
+        return connection.ask(api, version, **given)
+
+
+def layout(port, software, topic, api="Metadata", version=9):
+    """For each partition its leader, and its replicas: all, in sync and offline."""
+    response = ask(port, software, api, version, name=topic, topics=[{}],
+                   allow_auto_topic_creation=False)
+    return [(each["leader_id"], each["replica_nodes"], sorted(each["isr_nodes"]),
+             each.get("offline_replicas", []))
+            for each in sorted(response["topics"][0]["partitions"],
+                               key=lambda each: each["partition_index"])]
+
+
+def create(port, software, name, partitions=-1, replicas=-1, places=()):
+    made = ask(port, software, "CreateTopics", 5, name=name, num_partitions=partitions,
+               replication_factor=replicas, configs=[], assignments=[
+                   {"partition_index": index, "broker_ids": ids}
+                   for index, ids in enumerate(places)])
+    expect(made["topics"][0]["error_code"] == 0, made)
+
+
+@contextlib.contextmanager
+def behind_one_address(folder):
+    """A cluster, and the ports of a routed listener and of an edge. Both lead to node 1."""
+    with Cluster(folder, 3, start=False) as cluster:
+        front = add_listener(cluster, "FRONT", advertised="kafka.invalid:9094",
+                             settings={"moldau.routing": "any"})
+        edges = add_listener(cluster, "EDGES",
+                             settings={"moldau.edge.principals": "User:ANONYMOUS"})
+        cluster.format()
+        cluster.start()
+        with Edge(folder, [edges[1]]).start() as edge:
+            yield cluster, (front[1], edge.port)
+
+
+def expect_layouts(cluster, ports, topic, wanted):
+    for port in ports:
+        for software in SINGLE_VIEW:
+            for api, version in ("Metadata", 9), ("DescribeTopicPartitions", 0):
+                cluster.wait(f"{api} shows {wanted} to {software}",
+                             lambda asked=(port, software, topic, api, version):
+                             layout(*asked) == wanted)
+
+
+def test_the_single_view_shows_the_replicas_that_a_dead_broker_takes_away(folder):
+    with behind_one_address(folder) as (cluster, ports):
+        for topic, places in PLACES.items():
+            create(ports[0], (), topic, places=places)
+        cluster.wait_for_full_isr(*PLACES)
+        expect_layouts(cluster, ports, "orders", [
+            (VIRTUAL, [VIRTUAL, *others], [*sorted(others), VIRTUAL], [])
+            for _, *others in PLACES["orders"]])
+        oldest = layout(ports[0], (), "orders", version=0)
+        expect(oldest == 3 * [(VIRTUAL, [VIRTUAL], [VIRTUAL], [])],
+               f"version 0 names replicas that are no brokers: {oldest}")
+
+        cluster[3].kill()
+        # The last partition has lost its preferred leader, which shows too.
+        expect_layouts(cluster, ports, "orders", [(VIRTUAL, [VIRTUAL, 2, 3], [2, VIRTUAL], [3]),
+                                                  (VIRTUAL, [VIRTUAL, 3, 1], [1, VIRTUAL], [3]),
+                                                  (VIRTUAL, [3, VIRTUAL, 2], [2, VIRTUAL], [3])])
+        direct = int(cluster[1].bootstrap.rpartition(":")[2])
+        cluster.wait("lone has no leader", lambda: layout(direct, (), "lone")[0][0] == -1)
+        expect_layouts(cluster, ports, "lone", layout(direct, (), "lone"))
+
+
+def test_a_manager_of_topics_reads_what_it_has_asked_for(folder):
+    with behind_one_address(folder) as (cluster, ports):
+        for port in ports:
+            for wanted in 3, 2, 1:
+                topic = f"t-{port}-{wanted}"
+                create(port, SINGLE_VIEW[1], topic, 1, wanted)
+                shown = cluster.wait(topic, lambda asked=(port, SINGLE_VIEW[1], topic):
+                                     layout(*asked))
+                expect(len(shown[0][1]) == wanted, f"{wanted} replicas are shown as {shown}")
+            for client_id, brokers in (("terraform-provider-kafka", [1, 2, 3]),
+                                       ("kafkactl-ann", [1, 2, 3]), ("kminion", [1, 2, 3]),
+                                       ("kafka_exporter", [VIRTUAL])):
+                listed = ask(port, SINGLE_VIEW[1], "Metadata", 9, client_id, topics=[])["brokers"]
+                expect(sorted(each["node_id"] for each in listed) == brokers,
+                       f"{client_id} sees {listed}")
+
+
+def groups_of_each_broker(port, software):
+    """As kafka_exporter asks. None while a coordinator loads or cannot be reached."""
+    responses = [ask(port, software, "ListGroups", 2)
+                 for _ in ask(port, software, "Metadata", 9, topics=[])["brokers"]]
+    if not all(each and each["error_code"] == 0 for each in responses):
+        return None
+    return sorted(group["group_id"] for each in responses for group in each["groups"])
+
+
+def test_a_program_that_asks_every_broker_gets_each_group_once(folder):
+    with behind_one_address(folder) as (cluster, ports):
+        def expect_each_once():
+            for port in ports:
+                for software in SINGLE_VIEW:
+                    def all_groups(asked=(port, software)):
+                        groups = groups_of_each_broker(*asked) or []
+                        return set(groups) == set(GROUPS) and groups
+
+                    groups = cluster.wait(f"{software} gets all groups", all_groups)
+                    expect(groups == GROUPS, f"{software} gets {groups}")
+
+        cluster.create_topic("t", 1)
+        for group in GROUPS:
+            cluster.run("group", "reset", group, "--topic", "t", "--to", "beginning", "--execute")
+        expect_each_once()
+        cluster[3].kill()
+        expect_each_once()
