@@ -28,6 +28,7 @@
 #   schemas   the schemas of compose and Kubernetes files
 #   minio, seaweedfs, helm                   these programs, if micromamba is there
 #   etcd, kubernetes                         the same, for Kubernetes' API server
+#   terraform                                OpenTofu, likewise, and Terraform's provider for Kafka
 #   debootstrap                              what makes a bare Debian
 #
 # It installs on Debian 12 and 13, and on Ubuntu 24.04, which is untested. On other systems it only
@@ -47,6 +48,8 @@ KUBERNETES_PACKAGE=kubernetes-server=1.34.3
 MINIO_PACKAGE=minio-server=2025.01.20.14.49.07
 SEAWEEDFS_PACKAGE=seaweedfs=4.18
 MYSQL_RELEASE=9.6.0
+OPENTOFU_PACKAGE=opentofu=1.11.5
+KAFKA_PROVIDER_MODULE=github.com/Mongey/terraform-provider-kafka@v0.13.1
 GO_OLDEST=1.26
 JAVA_OLDEST=17
 RUST_OLDEST=1.85
@@ -235,6 +238,21 @@ pinned_program() {
   [ ! -f "$home/complete" ] || export "$1=$home/bin/$3"
 }
 
+# `go install` refuses the provider, because its go.mod replaces a module.
+use_terraform() {
+  local home=$MOLDAU_CACHE/${KAFKA_PROVIDER_MODULE##*/} from
+  pinned_program MOLDAU_TOFU "$OPENTOFU_PACKAGE" tofu
+  if ! [ -f "$home/complete" ]; then
+    echo "setup: building $KAFKA_PROVIDER_MODULE into $home" >&2
+    use_go || return
+    from=$(go mod download -json "$KAFKA_PROVIDER_MODULE" | sed -nE 's/^\s*"Dir": "(.*)",?$/\1/p')
+    [ -n "$from" ] &&
+      nice -n 15 go -C "$from" build -mod=readonly -o "$home/terraform-provider-kafka" . &&
+      touch "$home/complete" || return 1
+  fi
+  export MOLDAU_KAFKA_PROVIDER=$home
+}
+
 use_linters() {
   local home
   home=$(pinned_venv lint "${LINT_PACKAGES[@]}") || return
@@ -363,7 +381,7 @@ missing_of() {
     shells) missing_commands fish=fish zsh=zsh ;;
     disks) missing_packages libfuse3-dev ;;
     python) missing_commands python3=python3 && missing_packages python3-venv ;;
-    go) go_is_new_enough go || missing_packages python3-venv ca-certificates ;;
+    go | terraform) go_is_new_enough go || missing_packages python3-venv ca-certificates ;;
     rust)
       missing_packages libzstd-dev zlib1g-dev
       missing_commands cc=gcc c++=g++ make=make pkg-config=pkg-config
@@ -406,6 +424,7 @@ need() {
     case $group in
       java) use_java ;;
       go) use_go ;;
+      terraform) use_terraform ;;
       lint) use_linters ;;
       schemas) use_schemas ;;
       duckdb) use_duckdb ;;

@@ -532,6 +532,20 @@ def applications():
 
 
 @tier
+def operators():
+    """kafka_exporter, kminion and Terraform's provider: directly and through HAProxy"""
+    def on_path(name):
+        return probe("operators", name, f"command -v {name}",
+                     f"{name} is not on PATH: tests/operators/README.md names its release")
+
+    needs = {"exporter": on_path("kafka_exporter"), "kminion": on_path("kminion"),
+             "terraform": tool("terraform")}
+    for name, need in needs.items():
+        for test in read(f"tests/operators/test_{name}.py"):
+            yield python_job("operators", test, [tool("balancers"), need])
+
+
+@tier
 def exports():
     """the CSV of PostgreSQL, MySQL, SQLite and `sql --csv`, loaded with each kind of schema"""
     yield from python_jobs("exports", thorough=tools("postgres", "mysql", "sqlite"))

@@ -13,7 +13,8 @@ RELEASES = ROOT / "tests/upgrade/releases.txt"
 TOOLS, NEWEST = "4.3.1", "4.4.0"
 # micromamba installs these, and tools/setup.sh goes on without it.
 FROM_CONDA = {"minio": "MOLDAU_MINIO", "seaweedfs": "MOLDAU_SEAWEEDFS", "helm": "MOLDAU_HELM",
-              "etcd": "MOLDAU_ETCD", "kubernetes": "MOLDAU_KUBE_APISERVER", "mysql": "MOLDAU_MYSQL"}
+              "etcd": "MOLDAU_ETCD", "kubernetes": "MOLDAU_KUBE_APISERVER", "mysql": "MOLDAU_MYSQL",
+              "terraform": "MOLDAU_TOFU"}
 # What a part of tests/clients/build.sh needs: groups of tools/setup.sh, and other parts.
 CLIENT_PARTS = {"java": (["java"], []), "go": (["go"], []), "python": (["python"], []),
                 "node": (["node"], ["python"]), "rust": (["rust"], ["node"])}
