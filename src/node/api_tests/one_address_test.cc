@@ -222,6 +222,38 @@ TEST_F(OneAddress, SoftwareThatIsNotKnownToCopeSeesOneNode) {
   EXPECT_EQ(find(channel, 0).coordinators.at(0).node_id.value(), kOneVirtualNode);
 }
 
+class OneAddressWithThreeReplicas : public OneAddress {
+ protected:
+  explicit OneAddressWithThreeReplicas(const char* factor = "3")
+      : OneAddress(TestCluster::Settings{{"default.replication.factor", factor}}) {}
+
+  int replicas_created_by(const std::string& release, std::int16_t wanted) {
+    Channel* channel = land_on(2);
+    EXPECT_EQ(introduce(channel, "librdkafka", release), ErrorCode::kNone);
+    wire::CreateTopicsRequest request;
+    request.timeout_ms = 20s;
+    request.topics.push_back({.name = base::TopicName(release + "-" + std::to_string(wanted)),
+                              .num_partitions = 1,
+                              .replication_factor = wanted});
+    return ask<wire::CreateTopicsResponse>(channel, request).topics.at(0).replication_factor;
+  }
+};
+
+TEST_F(OneAddressWithThreeReplicas, OnlyTheSingleViewTakesOneReplicaAsTheDefault) {
+  EXPECT_EQ(replicas_created_by("2.8.2", 1), 3);
+  EXPECT_EQ(replicas_created_by("2.8.2", 2), 2);
+  EXPECT_EQ(replicas_created_by("2.11.1", 1), 1);
+}
+
+class OneAddressWithTooFewBrokers : public OneAddressWithThreeReplicas {
+ protected:
+  OneAddressWithTooFewBrokers() : OneAddressWithThreeReplicas("5") {}
+};
+
+TEST_F(OneAddressWithTooFewBrokers, TheSingleViewGetsOneReplica) {
+  EXPECT_EQ(replicas_created_by("2.8.2", 1), 1);
+}
+
 // It does so on direct listeners too.
 TEST_F(OneAddress, MetadataListsADeadBrokerAWhileLongerForLibrdkafka) {
   const auto nodes_for = [&](const std::string& software, const std::string& version) {

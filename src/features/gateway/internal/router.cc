@@ -11,6 +11,7 @@
 #include "gateway/internal/frames.h"
 #include "gateway/internal/rewrite.h"
 #include "wire/api_versions_request.h"
+#include "wire/create_topics_request.h"
 #include "wire/registry.h"
 
 namespace moldau::broker::gateway {
@@ -41,6 +42,18 @@ Impatience impatience_of(wire::ApiKey key) {
 }
 
 rt::Task<Answer> respond_with(Answer ready) { co_return ready; }
+
+// The single view shows one broker, and programs give their own topics no more replicas than they
+// see brokers. The handler refuses a request that cannot be read.
+void take_one_replica_as_default(Request& request) {
+  wire::CreateTopicsRequest create;
+  wire::Reader in(request.frame.slice(request.body_from), decoded_bytes_max(request));
+  if (!decode(create, request.context.api_version, in)) return;
+  for (auto& topic : create.topics) {
+    if (topic.replication_factor == 1 && topic.assignments.empty()) topic.replication_factor = -1;
+  }
+  if (const auto frame = frame_of(request, create)) request.frame = frame->flatten();
+}
 
 }  // namespace
 
@@ -73,6 +86,12 @@ View Router::view(const RequestContext& context) const {
   if (key == wire::ApiKey::kShareFetch) return relay_share_fetch(this, std::move(request));
   if (key == wire::ApiKey::kShareAcknowledge) {
     return relay_share_acknowledge(this, std::move(request));
+  }
+  // A cluster with too few brokers for its default would refuse the topic.
+  if (key == wire::ApiKey::kCreateTopics && view(request.context).is_single() &&
+      std::cmp_greater_equal(shard_->image()->brokers().size(),
+                             shard_->broker().config().topics.replication_factor)) {
+    take_one_replica_as_default(request);
   }
   const Routing routing =
       shard_->apis().find(static_cast<std::int16_t>(key), ListenerKind::kBroker)->routing;
