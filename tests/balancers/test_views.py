@@ -37,8 +37,8 @@ def layout(port, software, topic, api="Metadata", version=9):
                                key=lambda each: each["partition_index"])]
 
 
-def create(port, software, name, partitions=-1, replicas=-1, places=()):
-    made = ask(port, software, "CreateTopics", 5, name=name, num_partitions=partitions,
+def create(port, software, name, partitions=-1, replicas=-1, places=(), client_id="test"):
+    made = ask(port, software, "CreateTopics", 5, client_id, name=name, num_partitions=partitions,
                replication_factor=replicas, configs=[], assignments=[
                    {"partition_index": index, "broker_ids": ids}
                    for index, ids in enumerate(places)])
@@ -93,9 +93,11 @@ def test_the_single_view_shows_the_replicas_that_a_dead_broker_takes_away(folder
 def test_a_manager_of_topics_reads_what_it_has_asked_for(folder):
     with behind_one_address(folder) as (cluster, ports):
         for port in ports:
-            for wanted in 3, 2, 1:
-                topic = f"t-{port}-{wanted}"
-                create(port, SINGLE_VIEW[1], topic, 1, wanted)
+            # Who sees one broker may ask for one replica only because of that.
+            for client_id, asked_for, wanted in (("test", 3, 3), ("test", 2, 2), ("test", 1, 3),
+                                                 ("terraform-provider-kafka", 1, 1)):
+                topic = f"t-{port}-{asked_for}-{wanted}"
+                create(port, SINGLE_VIEW[1], topic, 1, asked_for, client_id=client_id)
                 shown = cluster.wait(topic, lambda asked=(port, SINGLE_VIEW[1], topic):
                                      layout(*asked))
                 expect(len(shown[0][1]) == wanted, f"{wanted} replicas are shown as {shown}")
