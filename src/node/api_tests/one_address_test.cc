@@ -203,7 +203,7 @@ TEST_F(OneAddress, SoftwareThatIsNotKnownToCopeSeesOneNode) {
   };
   EXPECT_EQ(nodes_for("apache-kafka-java", "unknown"), 3U);
   EXPECT_EQ(nodes_for("librdkafka", "2.10.0"), 3U);
-  EXPECT_EQ(nodes_for("sarama", "v1.46.3"), 3U);
+  EXPECT_EQ(nodes_for("sarama", "v1.60.1"), 1U);
   EXPECT_EQ(nodes_for("librdkafka", "2.9.9"), 1U);
   EXPECT_EQ(nodes_for("kgo", "unknown"), 1U);
   EXPECT_EQ(nodes_for("confluent-kafka-python", "2.8.0-rdkafka-2.10.1"), 3U);
@@ -216,7 +216,8 @@ TEST_F(OneAddress, SoftwareThatIsNotKnownToCopeSeesOneNode) {
   EXPECT_EQ(metadata.brokers.at(0).host, "kafka.example");
   for (const auto& partition : metadata.topics.at(0).partitions) {
     EXPECT_EQ(partition.leader_id.value(), kOneVirtualNode);
-    EXPECT_EQ(partition.isr_nodes, std::vector{base::BrokerId(kOneVirtualNode)});
+    EXPECT_EQ(partition.isr_nodes.size(), 3U);
+    EXPECT_EQ(std::ranges::count(partition.isr_nodes, partition.leader_id), 1);
   }
   EXPECT_EQ(find(channel, 0).coordinators.at(0).node_id.value(), kOneVirtualNode);
 }

@@ -43,8 +43,8 @@ Impatience impatience_of(wire::ApiKey key) {
 
 rt::Task<Answer> respond_with(Answer ready) { co_return ready; }
 
-// The single view shows one broker and one replica, and programs give their own topics as many
-// replicas as they see. The handler refuses a request that cannot be read.
+// The single view shows one broker, and programs give their own topics no more replicas than they
+// see brokers. The handler refuses a request that cannot be read.
 void take_one_replica_as_default(Request& request) {
   wire::CreateTopicsRequest create;
   wire::Reader in(request.frame.slice(request.body_from), decoded_bytes_max(request));
@@ -71,7 +71,8 @@ View Router::view(const RequestContext& context) const {
   if (listener.view == config::RoutingView::kAuto) {
     // An edge responds to ApiVersions itself, and tells the software when it opens the stream.
     const tunnel::Opening* edge = context.relayed;
-    real = copes_.value_or(edge != nullptr &&
+    real = needs_real_view(context.client_id) ||
+           copes_.value_or(edge != nullptr &&
                            copes_with_real_view(edge->software_name, edge->software_version));
   }
   return {!real, listener.advertised};
@@ -126,7 +127,10 @@ rt::Task<Answer> Router::serve_through_view(Request request) {
   if (request.context.api_key == wire::ApiKey::kApiVersions) hear_introduction(request);
   const RequestContext context = request.context;
   Answer original = co_await shard_->serve_request(std::move(request));
-  const Sight sight{.shard = shard_, .tunnels = tunnels_, .view = view(context)};
+  const Sight sight{.shard = shard_,
+                    .tunnels = tunnels_,
+                    .view = view(context),
+                    .api_version = context.api_version};
   co_return rewrite_of(context.api_key)(sight, context, std::move(original));
 }
 
