@@ -105,7 +105,8 @@ void unsafe_restarts(const ReplaceFacts& facts, Findings& found) {
                      .why = "Each node is down for the time of its replacement.",
                      .fix = std::move(risk.fix)});
   }
-  const std::size_t behind = check.cluster.partitions().short_of_replicas;
+  const PartitionCounts counts = check.cluster.partitions();
+  const std::size_t behind = counts.short_of_replicas + counts.moving;
   if (behind == 0) return;
   found.push_back({.gravity = Gravity::kWarning,
                    .rule = "under-replicated",
