@@ -37,7 +37,7 @@ void add_to_flow(Flow& sum, const Flow& more) {
   sum.records_in += more.records_in;
 }
 
-// Totals of a topic shrink when one of its partitions leaves the broker.
+// Totals of a topic begin again when it is deleted and made anew.
 Flow flow_between(const Flow& before, const Flow& after, base::Duration passed) {
   return {.millis = activity_millis(passed),
           .bytes_in = std::max<std::int64_t>(0, after.bytes_in - before.bytes_in),
@@ -70,13 +70,19 @@ rt::Task<ActivityRecorder::TopicTotals> topic_totals_of_shard(Shard* shard) {
     if (++seen % kFlowsInTurnMax == 0) co_await rt::sleep_for(shard->loop(), {});
     Partition* partition = shard->partitions().find_awake(id);
     if (partition == nullptr || partition->opening()) continue;
-    const Flow flow = flow_of_traffic(partition->traffic());
-    if (flow != Flow{}) add_to_flow(totals.flows[partition->topic()], flow);
     if (partition->remote_log() != nullptr) totals.tiered.push_back(tiered_size_of(*partition));
     if (partition->is_leader() && partition->log() != nullptr &&
         partition->transactions().stable_offset_holder()) {
       totals.unstable.push_back(partition->topic());
     }
+  }
+  const ImagePtr image = shard->image();
+  const TopicTraffic::Totals by_topic = shard->replicas().topic_traffic().all();
+  for (const auto& [id, traffic] : by_topic) {
+    if (++seen % kFlowsInTurnMax == 0) co_await rt::sleep_for(shard->loop(), {});
+    const Flow flow = flow_of_traffic(*traffic);
+    const metadata::Topic* topic = flow == Flow{} ? nullptr : image->topic(id);
+    if (topic != nullptr) totals.flows[topic->name] = flow;
   }
   co_return totals;
 }

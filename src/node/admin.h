@@ -22,6 +22,7 @@
 #include "config/layers.h"
 #include "metadata/image.h"
 #include "node/http_caller.h"
+#include "quorum/quorum_stats.h"
 #include "rt/credential_report.h"
 #include "rt/disk.h"
 #include "rt/loop_stats.h"
@@ -39,32 +40,29 @@ namespace moldau::broker {
 // Committed offsets whose lag one look tells: 2 MB of metrics.
 inline constexpr std::size_t kGroupLagsMax = 10'000;
 
-// Of the coordinators that are on this loop; totals are theirs since they were elected.
+// Of the coordinators that are on this loop; totals are since the start of the node.
 struct GroupsSnapshot {
   std::uint64_t groups = 0;
   std::uint64_t empty = 0;  // this and the next three: classic groups
   std::uint64_t preparing_rebalance = 0;
   std::uint64_t completing_rebalance = 0;
   std::uint64_t stable = 0;
-  std::uint64_t consumer_empty = 0;  // this and the next four: of the consumer protocol
+  std::uint64_t consumer_empty = 0;  // this and the next three: of the consumer protocol
   std::uint64_t consumer_assigning = 0;
   std::uint64_t consumer_reconciling = 0;
   std::uint64_t consumer_stable = 0;
-  std::uint64_t consumer_rebalances = 0;
-  std::uint64_t share_empty = 0;  // this and the next two: share groups
+  std::uint64_t share_empty = 0;  // this and the next: share groups
   std::uint64_t share_stable = 0;
-  std::uint64_t share_rebalances = 0;
   std::uint64_t share_states = 0;  // this and the next: of the share coordinators
   std::uint64_t share_state_records = 0;
-  std::uint64_t streams_empty = 0;  // this and the next five: streams groups
+  std::uint64_t streams_empty = 0;  // this and the next four: streams groups
   std::uint64_t streams_not_ready = 0;
   std::uint64_t streams_assigning = 0;
   std::uint64_t streams_reconciling = 0;
   std::uint64_t streams_stable = 0;
-  std::uint64_t streams_rebalances = 0;
   std::uint64_t members = 0;
   std::uint64_t offsets = 0;
-  std::uint64_t rebalances = 0;
+  std::uint64_t rebalances = 0;  // of all kinds of group
   std::uint64_t offset_commits = 0;
   std::uint64_t memory_bytes = 0;
 };
@@ -91,11 +89,15 @@ struct ShardSnapshot {
   std::size_t partitions_to_recover = 0;
   std::size_t connections = 0;
   std::uint64_t connections_accepted = 0;
+  StatsByListener listeners;
+  std::size_t responses_waiting = 0;
   std::size_t requests_running = 0;
   std::size_t requests_parked = 0;  // of these: they may wait for what others do
   std::size_t frame_bytes = 0;
   std::size_t answer_bytes = 0;
   std::size_t fetch_sessions = 0;
+  std::size_t follower_sessions = 0;
+  std::uint64_t fetch_session_evictions = 0;
   std::size_t fetch_session_bytes = 0;
   tunnel::TunnelStats dialled_links;  // to other brokers
   tunnel::TunnelStats served_links;   // of other brokers and of edges
@@ -105,6 +107,8 @@ struct ShardSnapshot {
 
 struct NodeSnapshot {
   base::BrokerId node_id{-1};
+  bool is_broker = true;
+  bool is_controller = true;
   std::string cluster_id;
   std::string address;                 // of a broker: the first that it has registered
   std::optional<std::size_t> brokers;  // that are not fenced; unknown until the node serves
@@ -112,6 +116,8 @@ struct NodeSnapshot {
   base::BrokerEpoch broker_epoch{-1};
   base::BrokerId quorum_leader{-1};
   base::LeaderEpoch quorum_epoch{-1};
+  QuorumStats quorum;
+  std::uint64_t unclean_elections = 0;  // that it has made as the active controller
   base::Offset metadata_offset{-1};
   base::Offset metadata_high_watermark{-1};
   base::Offset metadata_end{-1};  // of the log: what is not committed yet included
@@ -129,28 +135,40 @@ struct PartitionSnapshot {
   base::PartitionIndex partition{0};
   bool leads = false;
   bool leader_is_preferred = false;  // whoever leads: it is the first replica
+  bool is_moving = false;
+  bool is_offline = false;  // this replica
   std::size_t replicas = 0;
+  std::size_t adding = 0;  // of these: a move adds them
   std::size_t in_sync = 0;
   bool under_min_isr = false;  // The ISR cannot commit.
   bool at_min_isr = false;     // It can, but the loss of one member could end that.
   base::Offset log_start{0};
   base::Offset log_end{0};
+  base::Offset high_watermark{0};
   std::uint64_t bytes = 0;  // on disk
+  // Of a follower that has had a response: its leader, and the offsets that it is behind.
+  base::BrokerId follows = base::kNoBroker;
+  std::int64_t lag = 0;
   // Of a leader: from the last stable offset to the high watermark, and the oldest open
   // transaction.
   std::int64_t unstable_offsets = 0;
   base::ProducerId holder = base::kNoProducerId;
   base::Duration held_for{0};
+
+  [[nodiscard]] std::size_t replication_factor() const { return replicas - adding; }
+  [[nodiscard]] bool is_under_replicated() const { return in_sync < replication_factor(); }
 };
 
-// A topic as far as this node holds it.
+// A topic as far as this node holds it, or has held it.
 struct TopicSnapshot {
   base::TopicName topic;
   Traffic traffic;
   std::vector<PartitionSnapshot> partitions;
+  // All that the topic has, on one node of the cluster: the leader of the first that has a leader.
+  std::optional<std::size_t> partition_count = std::nullopt;
 };
 
-// What the active controller sees of its cluster.
+// What a controller sees of its cluster.
 struct ControllerSnapshot {
   std::size_t brokers_active = 0;
   std::size_t brokers_fenced = 0;
@@ -161,8 +179,9 @@ struct ControllerSnapshot {
 };
 
 struct TopicsSnapshot {
-  std::vector<TopicSnapshot> topics;  // by name
-  std::optional<ControllerSnapshot> controller;
+  std::vector<TopicSnapshot> topics;                         // by name
+  std::optional<ControllerSnapshot> controller;              // of the active one
+  std::optional<ControllerSnapshot> standby = std::nullopt;  // of another, without verdicts
 };
 
 // How far a consumer group is behind in a partition.

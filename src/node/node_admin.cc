@@ -19,6 +19,7 @@ namespace {
 
 GroupsSnapshot groups_of(Shard& shard) {
   GroupsSnapshot groups;
+  GroupHost::Totals totals = shard.groups().resigned();
   shard.groups().for_each([&](const GroupDriver& driver) {
     const auto metrics = driver.metrics();
     if (!metrics) return;
@@ -31,10 +32,8 @@ GroupsSnapshot groups_of(Shard& shard) {
     groups.consumer_assigning += metrics->consumer_groups_assigning;
     groups.consumer_reconciling += metrics->consumer_groups_reconciling;
     groups.consumer_stable += metrics->consumer_groups_stable;
-    groups.consumer_rebalances += metrics->consumer_rebalances;
     groups.share_empty += metrics->share_groups_empty;
     groups.share_stable += metrics->share_groups_stable;
-    groups.share_rebalances += metrics->share_rebalances;
     const auto streams = [&](coord::StreamsGroupState state) {
       return metrics->streams_groups.at(static_cast<std::size_t>(state));
     };
@@ -43,13 +42,13 @@ GroupsSnapshot groups_of(Shard& shard) {
     groups.streams_assigning += streams(coord::StreamsGroupState::kAssigning);
     groups.streams_reconciling += streams(coord::StreamsGroupState::kReconciling);
     groups.streams_stable += streams(coord::StreamsGroupState::kStable);
-    groups.streams_rebalances += metrics->streams_rebalances;
     groups.members += metrics->members;
     groups.offsets += metrics->offsets;
-    groups.rebalances += metrics->rebalances_completed;
-    groups.offset_commits += metrics->offset_commits;
+    totals.add(*metrics);
     groups.memory_bytes += metrics->memory_bytes;
   });
+  groups.rebalances = totals.rebalances;
+  groups.offset_commits = totals.offset_commits;
   groups.share_states = shard.share_coordinators().key_count();
   groups.share_state_records = shard.share_coordinators().records();
   return groups;
@@ -79,11 +78,15 @@ rt::Task<ShardSnapshot> snapshot_here(Shard& shard, bool has_storage) {
   snapshot.partitions_to_recover = shard.partitions().recovery().total;
   snapshot.connections = shard.connections();
   snapshot.connections_accepted = shard.connections_accepted();
+  snapshot.listeners = shard.listener_stats();
+  snapshot.responses_waiting = shard.responses_waiting();
   snapshot.requests_running = shard.requests_running();
   snapshot.requests_parked = shard.requests_parked();
   snapshot.frame_bytes = shard.frame_budget().used();
   snapshot.answer_bytes = shard.answer_budget().used();
   snapshot.fetch_sessions = shard.fetch_sessions().size();
+  snapshot.follower_sessions = shard.replicas().follower_sessions().size();
+  snapshot.fetch_session_evictions = shard.fetch_sessions().evictions();
   snapshot.fetch_session_bytes = shard.fetch_sessions().memory_bytes();
   snapshot.dialled_links = shard.gateway().tunnel_stats();
   snapshot.served_links = shard.served_tunnels();
@@ -122,6 +125,8 @@ rt::Task<std::vector<coord::GroupSize>> group_sizes_here(Shard* shard) {
 rt::Task<NodeSnapshot> NodeAdmin::snapshot() {
   NodeSnapshot node;
   node.node_id = broker_->node_id();
+  node.is_broker = broker_->config().is_broker;
+  node.is_controller = broker_->config().is_controller;
   node.cluster_id = broker_->cluster_id();
   node.lifecycle = broker_->config().is_broker ? "starting" : "controller";
   if (const Lifecycle* lifecycle = broker_->maybe_lifecycle()) {
@@ -132,6 +137,7 @@ rt::Task<NodeSnapshot> NodeAdmin::snapshot() {
     const auto leader = broker_->raft().leader_and_epoch();
     node.quorum_leader = leader.leader.value_or(base::kNoBroker);
     node.quorum_epoch = leader.epoch;
+    node.quorum = broker_->raft().stats();
     node.metadata_high_watermark = broker_->raft().high_watermark().value_or(base::kNoOffset);
     node.metadata_end = broker_->raft().next_offset();
   }
@@ -139,6 +145,7 @@ rt::Task<NodeSnapshot> NodeAdmin::snapshot() {
   const ImagePtr image = broker_->image();
   node.address = first_address(image->broker(node.node_id));
   if (broker_->serving()) node.brokers = count_live_brokers(*broker_, image);
+  if (broker_->serving()) node.unclean_elections = broker_->publisher().unclean_elections();
   node.topics = image->topics().size();
   node.partitions = image->partition_count();
   node.metadata_bytes = image->memory_bytes();

@@ -45,6 +45,20 @@ TEST(RestingPartition, HasNoLogUntilSomebodyAsksForIt) {
   EXPECT_EQ(testing::part_of(written, 3).high_watermark, base::Offset(1));
 }
 
+TEST(TopicTraffic, ForgetsOnlyTheTopicsThatAreGone) {
+  TestNode node;
+  node.declare("t", 1);
+  const ImagePtr image = node.broker->image();
+  const base::TopicId kept = image->topic("t")->id;
+  TopicTraffic traffic;
+  traffic.of(kept, *image)->count_append(7, 1);
+  for (std::uint64_t i = 0; i < 100; ++i) {
+    static_cast<void>(traffic.of(base::TopicId(base::Uuid{.msb = 9, .lsb = i}), *image));
+  }
+  EXPECT_LE(traffic.all().size(), 2U);
+  EXPECT_EQ(traffic.of(kept, *image)->appended_bytes, 7U);
+}
+
 // Metrics and DescribeLogDirs tell of them without waking them.
 TEST(RestingPartition, IsToldOfLikeOthers) {
   TestNode node;

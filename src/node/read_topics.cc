@@ -24,6 +24,8 @@ void add_registration(const metadata::Image& image, const base::TopicName& topic
                       PartitionSnapshot& seen) {
   seen.leader_is_preferred = registered.has_preferred_leader();
   seen.replicas = registered.replicas.size();
+  seen.adding = registered.adding_replicas.size();
+  seen.is_moving = registered.reassigning();
   seen.in_sync = registered.isr.size();
   const metadata::Minimum minimum =
       metadata::minimum_of(image, topic.view(), config.min_insync_replicas)
@@ -50,12 +52,18 @@ void add_resting(Shard& shard, const base::TopicIdPartition& id, ByName& topics)
 rt::Task<> look(Partition& partition, PartitionSnapshot& seen) {
   const Partition::Use use(partition);
   seen.leads = partition.is_leader();
+  if (!partition.failure().empty()) seen.is_offline = true;
   storage::Log* log = partition.log();
   if (log == nullptr) co_return;
   seen.log_start = log->log_start_offset();
   seen.log_end = log->end_offset();
-  if (seen.leads)
+  if (seen.leads) {
+    seen.high_watermark = std::max(seen.log_start, partition.readable_end(false));
     seen.unstable_offsets = partition.readable_end(false) - partition.readable_end(true);
+  } else if (const auto lag = partition.as_follower().lag()) {
+    seen.follows = partition.replica()->leader();
+    seen.lag = *lag;
+  }
   if (const auto holder = partition.transactions().stable_offset_holder()) {
     seen.holder = holder->producer_id;
     seen.held_for = holder->age;
@@ -82,14 +90,13 @@ rt::Task<ByName> topics_here(Shard& shard) {
   Turn turn;
   for (const base::TopicIdPartition& id : shard.partitions().ids()) {
     if (Partition* partition = shard.partitions().find_awake(id); partition != nullptr) {
-      TopicSnapshot& topic = topics[partition->topic()];
-      topic.traffic += partition->traffic();
-      PartitionSnapshot& seen = topic.partitions.emplace_back();
+      PartitionSnapshot& seen = topics[partition->topic()].partitions.emplace_back();
       seen.partition = id.partition;
       const ImagePtr image = shard.image();
       const metadata::Partition* registered = image->partition(id);
       if (registered != nullptr) {
         add_registration(*image, partition->topic(), *registered, partition->config(), seen);
+        seen.is_offline = shard.replicas().is_offline(*registered);
       }
       co_await look(*partition, seen);
     } else if (shard.partitions().holds(id)) {
@@ -97,7 +104,23 @@ rt::Task<ByName> topics_here(Shard& shard) {
     }
     if (turn.is_over_after(1)) co_await rt::sleep_for(shard.loop(), {});
   }
+  const ImagePtr image = shard.image();
+  // A copy, because topics come and go while others have their turn.
+  const TopicTraffic::Totals totals = shard.replicas().topic_traffic().all();
+  for (const auto& [id, traffic] : totals) {
+    if (const metadata::Topic* topic = image->topic(id)) topics[topic->name].traffic = *traffic;
+    if (turn.is_over_after(1)) co_await rt::sleep_for(shard.loop(), {});
+  }
   co_return topics;
+}
+
+std::optional<std::size_t> partition_count_at(base::BrokerId node, const metadata::Topic* topic) {
+  if (topic == nullptr) return std::nullopt;
+  for (const auto& [index, partition] : topic->partitions) {
+    if (partition.leader == node) return topic->partitions.size();
+    if (partition.has_leader()) break;
+  }
+  return std::nullopt;
 }
 
 rt::Task<ControllerSnapshot> look_at_cluster(rt::Loop& loop, ImagePtr image) {
@@ -136,7 +159,9 @@ rt::Task<TopicsSnapshot> read_topics(Broker& broker) {
       if (turn.is_over_after(found.partitions.size())) co_await rt::sleep_for(broker.loop0(), {});
     }
   }
+  const ImagePtr image = broker.image();
   for (auto& [name, topic] : topics) {
+    topic.partition_count = partition_count_at(broker.node_id(), image->topic(name.view()));
     std::ranges::sort(topic.partitions, {}, &PartitionSnapshot::partition);
     const std::size_t partitions = topic.partitions.size();
     all.topics.push_back(std::move(topic));
@@ -147,6 +172,8 @@ rt::Task<TopicsSnapshot> read_topics(Broker& broker) {
     seen.can_lose_a_rack = co_await can_lose_a_site(&broker, metadata::SiteKind::kRack);
     seen.can_lose_a_region = co_await can_lose_a_site(&broker, metadata::SiteKind::kRegion);
     all.controller = seen;
+  } else if (broker.config().is_controller) {
+    all.standby = co_await look_at_cluster(broker.loop0(), broker.image());
   }
   co_return all;
 }

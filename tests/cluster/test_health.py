@@ -69,7 +69,7 @@ def test_failures_show_and_leave_the_status_alone(folder):
         wait_for_text(cluster, [first], "/readyz", "1 partition is under-replicated (pair-0)",
                       "1 partition is below min.insync.replicas", "1 partition has no leader")
         wait_for_text(cluster, [controller], "/metrics", 'problems{kind="partition-offline"} 1\n')
-        wait_for_text(cluster, [first], "/metrics?names=kafka", "isrshrinks_total 1\n")
+        wait_for_text(cluster, [first], "/metrics?names=kafka", "underreplicatedpartitions 1\n")
         expect(first.get("/readyz")[0] == 200, "a broker that serves is not ready")
         rules = {f["rule"] for f in json.loads(cluster.run("check", "--json", status=1).stdout)}
         expect({"no-leader", "below-min-isr", "broker-away"} <= rules, f"check finds {rules}")

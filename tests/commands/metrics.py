@@ -68,8 +68,8 @@ def metrics_and_their_page(commands):
     for name, (kind, labels) in told.items():
         expect(live.types[name] == kind, f"{name} is a {live.types[name]}")
         found = live.labels_of(name)
-        if name == "moldau_stable_offset_held_seconds":
-            expect(found is None, f"{name} has a value without an open transaction")
+        if name.endswith(("stable_offset_held_seconds", "fetcherlagmetrics_consumerlag")):
+            expect(found is None, f"{name} has a value without an open transaction or a follower")
             continue
         expect(found is not None, f"{name} has no value")
         expect(found == labels, f"{name} has the labels {found}")

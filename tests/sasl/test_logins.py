@@ -17,7 +17,8 @@ from raw import Connection
 
 
 def stop_without_secrets(node, *secrets):
-    with urllib.request.urlopen(f"http://127.0.0.1:{node.http}/metrics", timeout=60) as page:
+    with urllib.request.urlopen(f"http://127.0.0.1:{node.http}/metrics?names=both",
+                                timeout=60) as page:
         metrics = page.read().decode()
     node.stop()
     log = node.log.read_text(encoding="utf-8", errors="replace")
@@ -65,9 +66,11 @@ def test_passwords(place):
     expect("sasl.jaas.config" in described and "-secret" not in described, "DescribeConfigs")
     log, metrics = stop_without_secrets(node, doubled.sent[1].split("p=")[1])
     expect('as "alice" with PLAIN: the password is wrong' in log, "the log has the reason")
-    failed = sum(float(line.split()[-1]) for line in metrics.splitlines()
-                 if line.startswith("moldau_failed_logins_total"))
-    expect(failed == 12, f"{failed} failed logins")
+    for name in ("moldau_failed_logins_total",
+                 "kafka_server_socket_server_metrics_failed_authentication_total"):
+        failed = sum(float(line.split()[-1]) for line in metrics.splitlines()
+                     if line.startswith(name))
+        expect(failed == 12, f"{name} counts {failed} failed logins")
 
 
 @guards("access")

@@ -111,6 +111,7 @@ NodeMetrics node_in_use() {
   metrics.node.node_id = base::BrokerId(1);
   metrics.node.quorum_leader = base::BrokerId(1);
   metrics.node.shards.resize(1);
+  metrics.node.shards[0].listeners["CLIENTS"].accepted = 1;
   broker::ApiStats& produce = metrics.node.shards[0].requests.of(wire::ApiKey::kProduce);
   produce.count({});
   produce.errors.add(wire::ErrorCode::kNotLeaderOrFollower, 1);
@@ -123,8 +124,10 @@ NodeMetrics node_in_use() {
                                             .replicas = 1,
                                             .in_sync = 1,
                                             .log_start = base::Offset(3),
-                                            .log_end = base::Offset(7)},
-                                           {.partition = base::PartitionIndex(1)}}}};
+                                            .log_end = base::Offset(8),
+                                            .high_watermark = base::Offset(7)},
+                                           {.partition = base::PartitionIndex(1)}},
+                            .partition_count = 3}};
   metrics.groups.lags = {
       {.group = base::GroupId("g"),
        .partition = {.topic = base::TopicName("t"), .partition = base::PartitionIndex(0)},
@@ -152,7 +155,7 @@ TEST(KafkaDashboardsTest, FindEveryNameTheyAskFor) {
 TEST(KafkaDashboardsTest, TopicsAreToldAsKafkaExporterTellsThem) {
   const std::string text = kafka_text(node_in_use());
   for (const std::string_view line :
-       {"\nkafka_topic_partitions{topic=\"t\"} 1\n",
+       {"\nkafka_topic_partitions{topic=\"t\"} 3\n",
         "\nkafka_topic_partition_current_offset{topic=\"t\",partition=\"0\"} 7\n",
         "\nkafka_topic_partition_oldest_offset{topic=\"t\",partition=\"0\"} 3\n",
         "\nkafka_topic_partition_leader_is_preferred{topic=\"t\",partition=\"0\"} 1\n",
@@ -213,7 +216,7 @@ TEST(KafkaDashboardsTest, PartitionsBeyondTheLimitAreLeftOut) {
     ++told;
   }
   EXPECT_EQ(told, kPartitionsToldMax);
-  EXPECT_TRUE(text.contains("\nkafka_topic_partitions{topic=\"t\"} " +
+  EXPECT_TRUE(text.contains("\nkafka_server_replicamanager_leadercount " +
                             std::to_string(kPartitionsToldMax + 2) + "\n"));
 }
 

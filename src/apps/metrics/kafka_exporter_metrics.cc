@@ -1,6 +1,5 @@
 // The metrics of kafka_exporter, which sees topics and groups as a client does: once for the
 // cluster. Here each node tells of the partitions that it leads, so that sums over nodes are right.
-#include <algorithm>
 #include <map>
 #include <string>
 #include <utility>
@@ -17,14 +16,13 @@ using broker::TopicSnapshot;
 void exporter_topics(MetricsText& text, const NodeMetrics& metrics) {
   constexpr std::string_view kPartitions = "kafka_topic_partitions";
   text.describe(kPartitions, "gauge",
-                "Partitions of the topic that this node leads; the sum over the nodes is the "
-                "cluster's number.");
+                "Partitions of the topic. One node reports it: the leader of the first partition "
+                "that has one.");
   std::size_t told = 0;
   for (const TopicSnapshot& topic : metrics.topics.topics) {
-    const auto led = std::ranges::count_if(topic.partitions, &PartitionSnapshot::leads);
-    if (led == 0) continue;
+    if (!topic.partition_count) continue;
     if (told++ == kTopicsToldMax) break;
-    text.value(kPartitions, {{"topic", topic.topic}}, static_cast<double>(led));
+    text.value(kPartitions, {{"topic", topic.topic}}, static_cast<double>(*topic.partition_count));
   }
 }
 
@@ -36,8 +34,8 @@ struct PartitionMetric {
 
 constexpr PartitionMetric kPartitionMetrics[] = {
     {"kafka_topic_partition_current_offset",
-     "Offset of the partition's next record; only its leader reports it.",
-     [](const PartitionSnapshot& p) { return static_cast<double>(p.log_end.value()); }},
+     "High watermark of the partition; only its leader reports it.",
+     [](const PartitionSnapshot& p) { return static_cast<double>(p.high_watermark.value()); }},
     {"kafka_topic_partition_oldest_offset",
      "The partition's first offset; only its leader reports it.",
      [](const PartitionSnapshot& p) { return static_cast<double>(p.log_start.value()); }},
@@ -47,7 +45,8 @@ constexpr PartitionMetric kPartitionMetrics[] = {
      "In-sync replicas of the partition; only its leader reports it.",
      [](const PartitionSnapshot& p) { return static_cast<double>(p.in_sync); }},
     {"kafka_topic_partition_under_replicated_partition",
-     "1 if a replica of the partition is out of sync; only its leader reports it.",
+     "1 if a replica of the partition is out of sync, as in kafka_exporter also one that a move is "
+     "adding; only its leader reports it.",
      [](const PartitionSnapshot& p) { return p.in_sync < p.replicas ? 1.0 : 0.0; }},
     {"kafka_topic_partition_leader_is_preferred",
      "1 if the partition's first replica leads it; only the leader reports it.",
@@ -110,6 +109,7 @@ void add_kafka_exporter_metrics(MetricsText& text, const NodeMetrics& metrics) {
                 "not sum. A node that has not reached the quorum's leader for some seconds counts "
                 "only itself, or 0 if it is no broker.");
   if (node.brokers) text.value("kafka_brokers", {}, static_cast<double>(*node.brokers));
+  if (!node.is_broker) return;
   text.describe("kafka_broker_info", "gauge",
                 "Always 1. The address is that of the broker's first listener.");
   text.value("kafka_broker_info", {{"id", node.node_id}, {"address", node.address}}, 1);

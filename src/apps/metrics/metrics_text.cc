@@ -40,6 +40,10 @@ void append_escaped(std::string& out, std::string_view value) {
 // Whole numbers are written out, whatever their size.
 void append_number(std::string& out, double number) {
   constexpr double kExactMax = 9007199254740992;  // 2^53
+  if (std::isnan(number)) {
+    out += "NaN";
+    return;
+  }
   std::array<char, 32> digits{};
   char* const end = digits.data() + digits.size();
   const bool whole = std::abs(number) <= kExactMax && std::trunc(number) == number;

@@ -121,10 +121,7 @@ constexpr ShardMetric kShardMetrics[] = {
     {"moldau_group_rebalances_total", "counter",
      "Completed rebalances of classic groups, and new epochs of the other kinds of group; it keeps "
      "growing when members come and go, or are too slow for max.poll.interval.ms.",
-     [](const ShardSnapshot& s) {
-       return static_cast<double>(s.groups.rebalances + s.groups.consumer_rebalances +
-                                  s.groups.share_rebalances + s.groups.streams_rebalances);
-     }},
+     [](const ShardSnapshot& s) { return static_cast<double>(s.groups.rebalances); }},
     {"moldau_offset_commits_total", "counter", "Offsets committed, by partition.",
      [](const ShardSnapshot& s) { return static_cast<double>(s.groups.offset_commits); }},
     {"moldau_share_coordinator_partitions", "gauge",
@@ -493,23 +490,35 @@ void replica_part(MetricsText& text, const broker::TopicsSnapshot& topics) {
   std::size_t led = 0;
   std::size_t lagging = 0;
   std::size_t under_min = 0;
+  std::size_t moving = 0;
+  std::int64_t lag_max = 0;
   for (const TopicSnapshot& topic : topics.topics) {
     for (const PartitionSnapshot& part : topic.partitions) {
+      lag_max = std::max(lag_max, part.lag);
       if (!part.leads) continue;
       ++led;
-      if (part.in_sync < part.replicas) ++lagging;
+      if (part.is_moving) ++moving;
+      if (part.is_under_replicated()) ++lagging;
       if (part.under_min_isr) ++under_min;
     }
   }
   text.single("moldau_partitions_led", "gauge", "Partitions that this node leads.",
               static_cast<double>(led));
   text.single("moldau_partitions_under_replicated", "gauge",
-              "Partitions that this node leads and that have a replica out of sync.",
+              "Partitions that this node leads and that have fewer replicas in sync than their "
+              "replication factor, to which a move adds nothing while it runs.",
               static_cast<double>(lagging));
   text.single("moldau_partitions_under_min_isr", "gauge",
               "Partitions that this node leads and that have fewer replicas, racks or regions in "
               "sync than a write with acks=all needs.",
               static_cast<double>(under_min));
+  text.single("moldau_partitions_reassigning", "gauge",
+              "Partitions that this node leads and that are being moved.",
+              static_cast<double>(moving));
+  text.single("moldau_follower_lag_records_max", "gauge",
+              "Offsets by which this node's slowest follower replica is behind the high watermark "
+              "of its leader's last response.",
+              static_cast<double>(lag_max));
 }
 
 void rack_loss_part(MetricsText& text, const broker::TopicsSnapshot& topics) {

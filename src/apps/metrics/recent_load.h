@@ -3,17 +3,31 @@
 // most two copies of the totals. Pure.
 #pragma once
 
+#include <functional>
+#include <map>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "base/time.h"
 #include "node/admin.h"
 
 namespace moldau::console {
 
+struct ConnectionRates {
+  double accepted = 0;  // a second
+  double closed = 0;
+};
+
 // What happened in the last one to two minutes, or since the last look when that was earlier.
 struct Load {
   broker::RequestStats requests;
   double idle = 1;  // share of their time in which the loops waited
+  std::vector<std::map<std::string, ConnectionRates, std::less<>>> connections = {};  // by loop
+  // Of the metadata log.
+  double appended_rate = 0;
+  double fetched_rate = 0;
+  std::optional<base::Duration> commit_time = std::nullopt;  // the mean
 };
 
 class RecentLoad {
@@ -26,7 +40,11 @@ class RecentLoad {
     broker::RequestStats requests;
     base::Duration busy{0};
     base::Duration uptime{0};
+    std::vector<broker::StatsByListener> listeners = {};  // by loop
+    broker::QuorumStats quorum = {};
   };
+  static void add_rates(Totals since, const Totals& now, Load& load);
+
   std::optional<Totals> older_;
   std::optional<Totals> newer_;
 };

@@ -192,6 +192,7 @@ base::Instant GroupDriver::wake_at() const { return core_->wake_at(); }
 void GroupDriver::tick() { take(core_->step(coord::Tick{}, moment())); }
 
 void GroupDriver::resign() {
+  host_->resigned().add(core_->metrics());
   take(core_->resign());
   core_.reset();
   count_groups();

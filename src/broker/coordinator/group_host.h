@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <vector>
@@ -42,6 +43,18 @@ class GroupHost final : public CoordinatorHost {
   [[nodiscard]] CoordinatorKind& kind() { return kind_; }
   // Of all loops.
   [[nodiscard]] GroupCount& count() const { return *count_; }
+  // What the coordinators that have resigned had counted, so that the loop's totals do not fall.
+  struct Totals {
+    std::uint64_t rebalances = 0;
+    std::uint64_t offset_commits = 0;
+
+    void add(const coord::GroupMetrics& more) {
+      rebalances += more.rebalances_completed + more.consumer_rebalances + more.share_rebalances +
+                    more.streams_rebalances;
+      offset_commits += more.offset_commits;
+    }
+  };
+  [[nodiscard]] Totals& resigned() { return resigned_; }
   // Has the coordinators of all loops remove their finished groups.
   void make_way();
   // Something was refused because of count(). Makes way for its retry, too.
@@ -56,6 +69,7 @@ class GroupHost final : public CoordinatorHost {
   CoordinatorKind kind_;
   PacedLog full_log_;  // its own, so that the notes do not hide it
   std::vector<std::unique_ptr<GroupDriver>> drivers_;
+  Totals resigned_;
   bool needs_way_ = false;  // since the last sweep began
   bool sweeping_ = false;
   rt::Scope scope_;

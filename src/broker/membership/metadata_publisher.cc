@@ -67,6 +67,19 @@ class ImageSnapshot final : public SnapshotContent {
   metadata::SnapshotWriter writer_;
 };
 
+// A partition stays in recovery until its new leader says otherwise.
+std::size_t unclean_elections_in(const metadata::Changes& changes, const metadata::Image& before,
+                                 const metadata::Image& after) {
+  return static_cast<std::size_t>(std::ranges::count_if(changes.partitions, [&](const auto& id) {
+    const metadata::Partition* now = after.partition(id);
+    if (now == nullptr || now->leader_recovery_state != metadata::LeaderRecoveryState::kRecovering)
+      return false;
+    const metadata::Partition* then = before.partition(id);
+    return then != nullptr && now->has_leader() && now->leader_epoch != then->leader_epoch &&
+           !then->isr.contains(now->leader);
+  }));
+}
+
 }  // namespace
 
 struct MetadataPublisher::ShardWork {
@@ -295,6 +308,7 @@ void MetadataPublisher::publish(metadata::Image image, base::Offset offset,
       !published->tokens().same_as(before->tokens())) {
     options_.accounts();
   }
+  if (leads_quorum_) unclean_elections_ += unclean_elections_in(changes, *before, *published);
   if (change_defaults(changes)) follow_broker_configs(*published);
   for (const auto& resource : changes.configs) {
     if (resource.type != metadata::ResourceType::kTopic) continue;

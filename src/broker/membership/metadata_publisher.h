@@ -88,13 +88,17 @@ class MetadataPublisher final : public RaftListener, public SnapshotSource {
   // The file's settings and the stored ones. Loop 0.
   [[nodiscard]] const config::Layers& layers() const { return layers_; }
   [[nodiscard]] const std::optional<std::string>& failed() const { return failed_; }
+  // Those that this node has made as the active controller. Loop 0.
+  [[nodiscard]] std::uint64_t unclean_elections() const { return unclean_elections_; }
 
   // RaftListener
   void handle_commit(const raft::CommittedBatch& batch) override;
   void begin_snapshot(raft::SnapshotId id, base::Timestamp last_contained_log_time) override;
   void handle_snapshot_records(std::span<const base::SharedBytes> records) override;
   void end_snapshot() override;
-  void handle_leader_change(const raft::LeaderAndEpoch&) override {}
+  void handle_leader_change(const raft::LeaderAndEpoch& now) override {
+    leads_quorum_ = now.leader == options_.node_id;
+  }
   // SnapshotSource. It waits until the files of all topics that the image lacks are gone: a start
   // that begins with the snapshot does not hear of them, and would keep their files.
   rt::Task<std::optional<OpenedSnapshot>> open_snapshot() override;
@@ -140,6 +144,8 @@ class MetadataPublisher final : public RaftListener, public SnapshotSource {
   std::shared_ptr<const config::TopicConfig> defaults_;
   DeletedTopics deleted_topics_;
   bool live_ = false;
+  bool leads_quorum_ = false;
+  std::uint64_t unclean_elections_ = 0;
   std::deque<Step> steps_;  // not applied yet; bounded by kStepsMax: more are merged
   bool applying_ = false;
   base::Offset applied_offset_{-1};

@@ -276,6 +276,7 @@ bool FetchSessionCache::make_room(base::PoolOwner owner, std::size_t bytes, base
     if (oldest == sessions_.end()) return false;
     if (now - oldest->second.last_used_ < kSessionEvictableAfter) return false;
     erase(oldest->first);
+    ++evictions_;
   }
   return true;
 }

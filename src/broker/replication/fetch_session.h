@@ -147,6 +147,8 @@ class FetchSessionCache {
                                                                std::size_t partitions,
                                                                base::Instant now);
   [[nodiscard]] std::size_t size() const { return sessions_.size(); }
+  // Returns how many sessions have made way for new ones.
+  [[nodiscard]] std::uint64_t evictions() const { return evictions_; }
   [[nodiscard]] std::size_t memory_bytes() const;
 
  private:
@@ -164,6 +166,7 @@ class FetchSessionCache {
   std::size_t slots_;
   std::size_t bytes_max_;
   std::size_t bytes_ = 0;  // of the partitions of all sessions
+  std::uint64_t evictions_ = 0;
   base::PoolReserve slot_reserve_;
   base::PoolReserve byte_reserve_;
   base::Rng rng_;

@@ -108,6 +108,7 @@ Partition::Partition(ReplicaManager& replicas, base::TopicIdPartition id, base::
       policy_(&replicas.default_append_policy()),
       turn_(replicas.loop()),
       unused_(replicas.loop()),
+      traffic_(replicas.topic_traffic().of(id.topic_id, *replicas.image())),
       transactions_(*this, replicas.loop(), turn_) {
   for (const auto& feature : replicas.features()) feature->configure(*this);
 }
@@ -207,14 +208,9 @@ void Partition::set_registration(const metadata::Partition& registration) {
     return;
   }
   recovery_.claims.sync_unshared();
-  const bool led = is_leader();
   auto told = registration_for_core(*image, id_, registration, minimum, replicas_->node_id());
   told.elected_on_request = on_request;
   apply(replica_->step(told, now()));
-  if (!led && is_leader() &&
-      registration.leader_recovery_state == metadata::LeaderRecoveryState::kRecovering) {
-    ++replicas_->traffic().unclean_elections;
-  }
   // An unreachable leader is better than none. Alone in the ISR, it would only be elected back.
   if (replica_->leader() == base::kNoBroker || (is_leader() && registration.isr.size() > 1))
     leader_.end_handover();
@@ -268,16 +264,11 @@ void Partition::apply(const replica::Output& output) {
   if (output.role_changed || output.isr_changed || output.high_watermark_moved) {
     leader_.notify_followers(output.role_changed || replicas_->serves_from_followers());
   }
-  if (!is_leader()) isr_size_ = 0;
   if (!is_leader()) recovery_.claims.forget_missed_deletion();
   if (output.role_changed) notify(&PartitionObserver::role_changed);
   if (output.role_changed) transactions_.role_changed();
-  if (output.isr_changed && is_leader()) {
-    const auto before =
-        std::exchange(isr_size_, static_cast<std::uint16_t>(replica_->isr().size()));
-    if (isr_size_ < before) ++replicas_->traffic().isr_shrinks;
-    if (isr_size_ > before && before > 0) ++replicas_->traffic().isr_expands;
-  }
+  if (output.isr_changed || output.role_changed || output.alter_partition)
+    leader_.count_isr_change(output);
   if (output.role_changed) follower_.change_fetcher();
   if (output.alter_partition) {
     recovery_.keeper.note_holders(&*output.alter_partition);
@@ -674,7 +665,7 @@ void Partition::append(Validation validation, SequenceVerdict verdict, const Pro
   outcome.log_start_offset = info->log_start_offset;
   // A retry is told what its first copy was told, or, with CreateTime, that copy's timestamp.
   outcome.log_append_time = info->duplicate ? info->timestamp : validation->log_append_time;
-  for (Traffic* traffic : {&traffic_, &replicas_->traffic()}) {
+  for (Traffic* traffic : {traffic_.get(), &replicas_->traffic()}) {
     traffic->count_append(validation->input_bytes,
                           static_cast<std::uint64_t>(validation->record_count));
   }
@@ -736,18 +727,17 @@ std::optional<storage::ReadRequest> Partition::check_read_terms(const ReadTerms&
                               .waits_for_tier = terms.waits_for_tier};
 }
 
-void Partition::count_refused_append() {
-  for (Traffic* traffic : {&traffic_, &replicas_->traffic()}) ++traffic->appends_refused;
+void Partition::count_refused_append(const ProduceOutcome& outcome, std::size_t bytes) {
+  for (Traffic* traffic : {traffic_.get(), &replicas_->traffic()}) {
+    traffic->count_refused_append(outcome.error, bytes, outcome.base_offset != base::kNoOffset);
+  }
 }
 
 void Partition::count(const ReadTerms& terms, const ReadOutcome& outcome) {
   if (outcome.withheld_bytes > 0 || outcome.awaits_tier) return;  // It is read again.
-  if (terms.position.replica != base::kNoBroker) {
-    replicas_->traffic().replicated_out_bytes += outcome.records.size();
-    return;
-  }
-  for (Traffic* traffic : {&traffic_, &replicas_->traffic()}) {
-    traffic->count_read(outcome.records.size(), outcome.error != wire::ErrorCode::kNone);
+  const bool of_follower = terms.position.replica != base::kNoBroker;
+  for (Traffic* traffic : {traffic_.get(), &replicas_->traffic()}) {
+    traffic->count_read(outcome.records.size(), outcome.error, of_follower);
   }
 }
 

@@ -299,9 +299,8 @@ class Partition final : public storage::LogListener, private RemoteLog::Owner {
   // Wakes the fetch when there is something new: a moved high watermark or log end, a new role.
   void watch(FetchWatch& watch);
 
-  // Of clients, since the partition came to this loop.
-  [[nodiscard]] const Traffic& traffic() const { return traffic_; }
-  void count_refused_append();
+  // For the metrics. `bytes` are those of the batch.
+  void count_refused_append(const ProduceOutcome& outcome, std::size_t bytes);
 
   // For requests that look at the log: kNone when it may be read by such a request.
   [[nodiscard]] wire::ErrorCode check_read(base::LeaderEpoch current_leader_epoch,
@@ -390,7 +389,6 @@ class Partition final : public storage::LogListener, private RemoteLog::Owner {
   AppendPolicy* policy_;
   std::unique_ptr<RecordRules> rules_;  // null for most topics
   storage::Log* log_ = nullptr;
-  std::uint16_t isr_size_ = 0;     // for the metrics; 0 on a follower
   replica::PartitionState state_;  // a log that only refuses appends says so itself
   std::unique_ptr<std::string> failure_;
   std::unique_ptr<metadata::Partition> deferred_;  // it came during a truncation
@@ -410,7 +408,7 @@ class Partition final : public storage::LogListener, private RemoteLog::Owner {
   RemoteLog* remote_ = nullptr;             // among those; null for most topics
   base::LeaderEpoch checks_remote_in_{-1};  // while check_remote() runs
   std::uint32_t downloads_ended_ = 0;
-  Traffic traffic_;
+  std::shared_ptr<Traffic> traffic_;  // of the topic
   std::unique_ptr<Ticker> ticker_;
   PartitionTransactions transactions_;
 };

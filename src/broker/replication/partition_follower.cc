@@ -1,5 +1,6 @@
 #include "replication/partition_follower.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/result.h"
@@ -36,7 +37,13 @@ bool PartitionFollower::is_throttled() const {
   return log() != nullptr && throttle_from(log()->end_offset()) != nullptr;
 }
 
+std::optional<std::int64_t> PartitionFollower::lag() const {
+  if (log() == nullptr || leader_high_watermark_ == base::kNoOffset) return std::nullopt;
+  return std::max<std::int64_t>(0, leader_high_watermark_ - log()->end_offset());
+}
+
 void PartitionFollower::change_fetcher() {
+  leader_high_watermark_ = base::kNoOffset;
   if (fetcher_ != nullptr) std::exchange(fetcher_, nullptr)->remove(partition().id());
   if (core().role() != replica::Role::kFollower || core().leader() == base::kNoBroker) return;
   fetcher_ = &replicas()->fetchers().of_leader(core().leader());
@@ -93,6 +100,7 @@ storage::Result<void> PartitionFollower::append_fetched(std::span<record::Stored
 }
 
 void PartitionFollower::set_leader_high_watermark(base::Offset offset) {
+  leader_high_watermark_ = offset;
   if (being_added_ && copy_end_ == base::kNoOffset) copy_end_ = offset;
   apply(core().step(replica::LeaderHighWatermark{offset}, now()));
   if (remote() != nullptr) remote()->leader_has(offset);

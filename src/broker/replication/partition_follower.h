@@ -3,6 +3,8 @@
 // partition's loop only.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <span>
 
 #include "base/ids.h"
@@ -34,6 +36,9 @@ class PartitionFollower : private PartitionPart {
   // Appends batches that were fetched from the leader. The elements of `batches` are moved from.
   [[nodiscard]] storage::Result<void> append_fetched(std::span<record::StoredBatch> batches);
   void set_leader_high_watermark(base::Offset offset);
+  // Returns how many offsets lie between the log's end and the high watermark of the leader's last
+  // response. Nothing before the first one.
+  [[nodiscard]] std::optional<std::int64_t> lag() const;
   // Returns the throttle for fetched records that begin at this offset, or null if none applies.
   [[nodiscard]] ReplicationThrottle* throttle_from(base::Offset from) const;
   // Reports whether a throttle applies to the next fetch.
@@ -48,6 +53,7 @@ class PartitionFollower : private PartitionPart {
   ReplicaFetcher* fetcher_ = nullptr;
   // The leader's high watermark when this replica, which is being added, began to copy.
   base::Offset copy_end_ = base::kNoOffset;
+  base::Offset leader_high_watermark_ = base::kNoOffset;
   bool being_added_ = false;  // a reassignment is adding this replica
   bool in_isr_ = false;
 };

@@ -109,6 +109,21 @@ base::BrokerId PartitionLeader::replica_in_rack(std::string_view rack, base::Off
   return base::kNoBroker;
 }
 
+void PartitionLeader::count_isr_change(const replica::Output& output) {
+  if (output.isr_changed || output.role_changed) {
+    const auto before = std::exchange(isr_size_, static_cast<std::uint16_t>(core().isr().size()));
+    const auto asked = std::exchange(asked_isr_size_, 0);
+    if (asked > 0 && partition().is_leader()) {
+      if (asked < before && isr_size_ < before) ++replicas()->traffic().isr_shrinks;
+      // The request that completes a move can take the old replicas out too.
+      if (asked > before && output.isr_changed) ++replicas()->traffic().isr_expands;
+    }
+  }
+  if (output.alter_partition) {
+    asked_isr_size_ = static_cast<std::uint16_t>(output.alter_partition->new_isr.size());
+  }
+}
+
 void PartitionLeader::altered(const replica::AlterPartitionAnswer& answer) {
   if (partition().replica() != nullptr) apply(core().step(answer, now()));
 }

@@ -68,6 +68,9 @@ class PartitionLeader : private PartitionPart {
   void brokers_changed(const metadata::Image& image);
   // Passes the controller's response to an AlterPartition request to the replica's state machine.
   void altered(const replica::AlterPartitionAnswer& answer);
+  // As in Kafka, the metrics leave out what the controller changes by itself: for a broker that
+  // stops, or at the end of a move.
+  void count_isr_change(const replica::Output& output);
 
   // Drops silent followers from the ISR, hands the leadership over, or ends a handover.
   void apply_reachability(const metadata::Image& image,
@@ -82,7 +85,9 @@ class PartitionLeader : private PartitionPart {
   static rt::Task<> load_log_of(ReplicaManager* replicas, base::TopicIdPartition id);
 
   std::vector<FollowerWatch*> followers_;
-  bool loading_ = false;  // load_log_of() is running
+  std::uint16_t isr_size_ = 0;
+  std::uint16_t asked_isr_size_ = 0;  // 0: the leader has asked for no change since the last one
+  bool loading_ = false;              // load_log_of() is running
   bool handed_over_ = false;
 };
 

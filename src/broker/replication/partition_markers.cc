@@ -20,9 +20,15 @@ std::expected<storage::AppendInfo, wire::ErrorCode> Partition::append_for_coordi
   }
   const bool verified = marker || transactions_.is_verified(batch.header, terms.guard);
   const base::ProducerId producer = batch.header.producer_id;
+  const std::size_t bytes = batch.size();
   const auto info = log_->append_as_leader(std::move(batch), core().leader_epoch(),
                                            logstate::AppendOrigin::kCoordinator, verified);
   if (!info) return std::unexpected(static_cast<wire::ErrorCode>(info.error().code));
+  for (Traffic* traffic : {traffic_.get(), &replicas_->traffic()}) {
+    ++traffic->appends;
+    traffic->own_bytes += bytes;
+    traffic->own_records += static_cast<std::uint64_t>(info->last_offset - info->base_offset + 1);
+  }
   if (marker) transactions_.marker_appended(producer, marker->producer_epoch);
   if (verified && !marker) transactions_.note_opened(producer);
   return *info;

@@ -25,6 +25,7 @@
 #include "replication/remote_log.h"
 #include "replication/replica_fetchers.h"
 #include "replication/replication_services.h"
+#include "replication/topic_traffic.h"
 #include "rt/loop.h"
 #include "rt/scope.h"
 #include "server/allowance.h"
@@ -75,6 +76,7 @@ class ReplicaManager {
   void spawn(rt::Task<> task) { background_.spawn(std::move(task)); }
   // Returns the counters of all partitions of the loop, also of those that are gone.
   [[nodiscard]] Traffic& traffic() { return *traffic_; }
+  [[nodiscard]] TopicTraffic& topic_traffic() { return topic_traffic_; }
   [[nodiscard]] record::CodecContexts& codec_contexts() { return codec_contexts_; }
   // Returns the value for record::ValidateOptions::held_bytes_max, which follows the memory limit.
   [[nodiscard]] std::size_t held_bytes_max() const { return held_bytes_max_; }
@@ -144,6 +146,7 @@ class ReplicaManager {
   ReplicationServices* node_;
   rt::Loop* loop_;
   Traffic* traffic_;
+  TopicTraffic topic_traffic_;
   mutable std::optional<rt::PublishedToLoops<metadata::Image>::Copy> image_;
   bool serves_from_followers_;
   std::size_t held_bytes_max_;

@@ -72,6 +72,7 @@ LoopRaftDriver::LoopRaftDriver(rt::Loop& loop, RaftDriverOptions options,
       recovered_(log_->take_recovered()),
       recovered_epoch_(known_epoch(recovered_)),
       earlier_voters_(recovered_.election.value_or(raft::ElectionState{}).voters),
+      meter_(recovered_.election),
       core_(options_.raft, std::move(recovered_.log), std::move(recovered_.election),
             loop.rng().fork()),
       feed_(loop, *log_,
@@ -175,6 +176,7 @@ void LoopRaftDriver::take(raft::Output out) {
   if (out.fatal) return fail_permanently(std::move(*out.fatal));
   if (out.wake_at != base::kNever) loop_->arm(wake_, out.wake_at);
   if (out.high_watermark) committed_ = std::max(committed_, *out.high_watermark);
+  meter_.note(core_, out, loop_->now());
   note_committed();
   note_leadership();
   log_role();
@@ -377,6 +379,12 @@ rt::Task<std::expected<void, wire::ErrorCode>> LoopRaftDriver::wait_committed(
     if (!co_await feed_.told().wait(scope_.token())) break;
   }
   co_return std::unexpected(wire::ErrorCode::kNotController);
+}
+
+QuorumStats LoopRaftDriver::stats() const {
+  QuorumStats stats = meter_.stats(core_, loop_->now());
+  if (channel_ != nullptr) stats.traffic = channel_->traffic();
+  return stats;
 }
 
 std::optional<raft::HostPort> LoopRaftDriver::leader_address(std::string_view listener) const {

@@ -14,6 +14,7 @@
 
 #include "quorum/commit_feed.h"
 #include "quorum/metadata_log.h"
+#include "quorum/quorum_meter.h"
 #include "quorum/raft_driver.h"
 #include "quorum/snapshot_job.h"
 #include "raft/raft.h"
@@ -52,6 +53,7 @@ class LoopRaftDriver final : public RaftDriver {
   rt::Task<raft::VoterChangeResponse> change_voters(raft::VoterChangeRequest request) override;
 
   raft::LeaderAndEpoch leader_and_epoch() const override { return core_.leader_and_epoch(); }
+  QuorumStats stats() const override;
   bool in_touch() const override { return core_.in_touch(loop_->now()); }
   base::Duration quorum_silence() const override { return core_.quorum_silence(loop_->now()); }
   std::optional<raft::HostPort> leader_address(std::string_view listener) const override;
@@ -132,6 +134,7 @@ class LoopRaftDriver final : public RaftDriver {
   RecoveredLog recovered_;  // its log and election are the core's
   base::LeaderEpoch recovered_epoch_;
   std::vector<base::BrokerId> earlier_voters_;
+  QuorumMeter meter_;
   raft::Raft core_;
   FeatureLevels levels_;  // as committed
   bool levels_served_ = false;

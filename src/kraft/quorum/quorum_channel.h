@@ -6,6 +6,7 @@
 #include <expected>
 #include <string>
 
+#include "quorum/quorum_stats.h"
 #include "raft/messages.h"
 #include "raft/raft.h"
 #include "rt/stop.h"
@@ -21,6 +22,7 @@ class QuorumChannel {
   // The range of kraft.version of the controller that listens there, or why it is not known.
   [[nodiscard]] virtual rt::Task<std::expected<raft::KRaftVersionRange, std::string>>
   kraft_versions(raft::HostPort address, rt::StopToken token) = 0;
+  [[nodiscard]] virtual QuorumTraffic traffic() const { return {}; }
 };
 
 }  // namespace moldau::broker

@@ -103,9 +103,13 @@ rt::Task<QuorumConnections::Result> QuorumConnections::exchange(client::Channel*
   }
   const auto version = channel->common_version(Message::kApiKey, oldest, Message::kStableVersion);
   if (!version) co_return std::unexpected(raft::RpcFailure::kUnsupportedVersion);
+  ++traffic_.requests;
+  traffic_.sent_bytes += encoded_size(message, *version);
   const auto response =
       co_await channel->call_at<WireResponse>(std::move(message), *version, deadline);
   if (!response) co_return std::unexpected(raft::RpcFailure::kUnreachable);
+  ++traffic_.responses;
+  traffic_.received_bytes += encoded_size(*response, *version);
   auto taken = raft::take_response(*response, options_.listener);
   if (!taken) co_return std::unexpected(taken.error());
   co_return raft::Response(std::move(*taken));

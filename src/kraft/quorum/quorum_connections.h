@@ -34,6 +34,7 @@ class QuorumConnections final : public QuorumChannel {
                                                                  rt::StopToken token) override;
   rt::Task<std::expected<raft::KRaftVersionRange, std::string>> kraft_versions(
       raft::HostPort address, rt::StopToken token) override;
+  [[nodiscard]] QuorumTraffic traffic() const override { return traffic_; }
   // Closes the connections. Call it after the last send() has ended.
   rt::Task<> close();
 
@@ -64,6 +65,7 @@ class QuorumConnections final : public QuorumChannel {
   rt::Loop* loop_;
   QuorumConnectionOptions options_;
   PeerDialer dialer_;
+  QuorumTraffic traffic_;
   std::vector<Connection> idle_;  // The free connections, least recently used first.
 };
 

@@ -130,6 +130,7 @@ class RaftDriver {
   // ---- views
 
   [[nodiscard]] virtual raft::LeaderAndEpoch leader_and_epoch() const = 0;
+  [[nodiscard]] virtual QuorumStats stats() const { return {}; }
   // This node leads, or has heard from the leader within the fetch timeout.
   [[nodiscard]] virtual bool in_touch() const = 0;
   // For how long a majority of the voters has not fetched from this leader.

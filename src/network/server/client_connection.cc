@@ -67,7 +67,9 @@ ClientConnection::ClientConnection(Processor& processor, const ListenerInfo& lis
 
 ClientConnection::~ClientConnection() {
   for (const RequestSlot& slot : slots_) {
-    if (slot.ready) memory_.give_back(slot);
+    if (!slot.ready) continue;
+    memory_.give_back(slot);
+    processor_->response_left();
   }
 }
 
@@ -420,6 +422,9 @@ void ClientConnection::finish(RequestSlot& slot) {
   }
   slot.ready = true;
   slot.request.ready = processor_->loop().now();
+  slot.request.is_follower_fetch =
+      api.serves_followers() &&
+      (slot.answer.to_follower || listener_->kind == ListenerKind::kController);
   slot.request.committing = slot.answer.committing;
   slot.request.waiting = api.waits_for_others(listener_->kind)
                              ? slot.request.ready - slot.request.began
@@ -454,6 +459,7 @@ rt::Task<> ClientConnection::write_answers() {
       const ServedRequest& request = slots_.front().request;
       processor_->count_request(request, request.phases(sent->began, sent->ended), peer());
       memory_.give_back(slots_.front());
+      processor_->response_left();
       slots_.pop_front();
     }
     changed_.notify_all();

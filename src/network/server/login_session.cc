@@ -411,6 +411,7 @@ void LoginSession::note_failure(RequestContext context, std::string_view why) {
   const std::string user = claimed_.substr(0, kClaimedNameShown);
   if (!user.empty()) context.principal = {.type = "User", .name = user};
   ++processor_->stats().failed_logins;
+  ++processor_->listener_stats()[listener_->name].failed_logins;
   processor_->audit().login(context, mechanism_, why);
   const std::string who = (user.empty() ? "" : " as \"" + user + "\"") +
                           (mechanism_.empty() ? "" : " with " + mechanism_);

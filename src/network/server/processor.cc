@@ -72,6 +72,17 @@ bool has_logins(const config::NetworkConfig& network) {
          std::ranges::any_of(network.controller_listeners, is_secured);
 }
 
+ListenerStats of_clients(const StatsByListener& listeners, const config::NetworkConfig& network) {
+  const auto& others = network.controller_listeners;
+  ListenerStats sum;
+  for (const auto& [name, stats] : listeners) {
+    if (std::ranges::find(others, name, &config::Listener::name) != others.end()) continue;
+    sum.accepted += stats.accepted;
+    sum.closed += stats.closed;
+  }
+  return sum;
+}
+
 Quotas::Windows windows_of(const config::QuotaSettings& quotas) {
   return {.clients = {.count = quotas.window_count, .length = quotas.window_length},
           .mutations = {.count = quotas.mutation_window_count,
@@ -267,10 +278,20 @@ void Processor::tell_parks_too_many() {
                     {requests_parked_, limits_.parked_max});
 }
 
+std::size_t Processor::connections() const {
+  const ListenerStats clients = of_clients(listener_stats_, shared_.config->network);
+  return clients.accepted - clients.closed;
+}
+
+std::uint64_t Processor::connections_accepted() const {
+  return of_clients(listener_stats_, shared_.config->network).accepted;
+}
+
 void Processor::count_request(const ServedRequest& request, const PhaseTimes& phases,
                               const rt::Endpoint& peer) {
   ApiStats& api = stats_.of(request.api_key);
   api.count(phases);
+  if (request.is_follower_fetch) stats_.follower_fetches.count(phases);
   if (!slow_requests_.is_slow(phases, request.waiting)) return;
   ++api.slow;
   slow_requests_.report(request, phases, peer);
@@ -279,16 +300,16 @@ void Processor::count_request(const ServedRequest& request, const PhaseTimes& ph
 // Inlined, its frame would be a part of the frame of every connection.
 [[gnu::noinline]] rt::Task<Admission> Processor::admit(Arrival arrival) {
   arrival.extra_seats = static_cast<std::int32_t>(extra_seats_);
+  ListenerStats& stats = listener_stats_[arrival.listener];
   const Admission admission = co_await rt::call(*loop_, *shared_.loops.front(),
                                                 admit_on_loop0(shared_, std::move(arrival)));
-  ++connections_;
-  ++connections_accepted_;
+  ++stats.accepted;
   co_return admission;
 }
 
 // Inlined, its frame would be a part of the frame of every connection.
 [[gnu::noinline]] rt::Task<> Processor::leave(Arrival arrival) {
-  --connections_;
+  ++listener_stats_[arrival.listener].closed;
   co_await rt::call(*loop_, *shared_.loops.front(),
                     leave_on_loop0(shared_.admissions, std::move(arrival)));
 }

@@ -158,8 +158,10 @@ class Processor {
                                                     : base::PoolOwner::kNobody;
   }
   // Open connections of this loop.
-  [[nodiscard]] std::size_t connections() const { return connections_; }
-  [[nodiscard]] std::uint64_t connections_accepted() const { return connections_accepted_; }
+  [[nodiscard]] std::size_t connections() const;
+  [[nodiscard]] std::uint64_t connections_accepted() const;
+  // Has each listener that the node has had.
+  [[nodiscard]] StatsByListener& listener_stats() { return listener_stats_; }
 
   // `parks`: it may wait for what others do.
   void request_began(bool parks) {
@@ -169,7 +171,11 @@ class Processor {
   void request_ended(bool parks) {
     --requests_running_;
     requests_parked_ -= parks ? 1 : 0;
+    ++responses_waiting_;
   }
+  // It was sent, or its connection has ended.
+  void response_left() { --responses_waiting_; }
+  [[nodiscard]] std::size_t responses_waiting() const { return responses_waiting_; }
   [[nodiscard]] std::size_t requests_running() const { return requests_running_; }
   [[nodiscard]] std::size_t requests_parked() const { return requests_parked_; }
   // With the request that asks: it shall not wait if it can be answered without. Joins wait all the
@@ -217,8 +223,8 @@ class Processor {
   SlowRequests slow_requests_;
   std::size_t requests_running_ = 0;
   std::size_t requests_parked_ = 0;  // of these
-  std::size_t connections_ = 0;
-  std::uint64_t connections_accepted_ = 0;
+  std::size_t responses_waiting_ = 0;
+  StatsByListener listener_stats_;
   Quotas quotas_;
 };
 

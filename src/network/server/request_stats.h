@@ -5,7 +5,10 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "base/histogram.h"
@@ -15,48 +18,48 @@
 
 namespace moldau::broker {
 
-// What producers and consumers did to a partition, a topic, or all that is on a loop.
+// What producers and consumers did to a topic, or to all that is on a loop.
 struct Traffic {
-  std::uint64_t appends = 0;  // batches taken
+  std::uint64_t appends = 0;  // batches that were taken or refused, the broker's own too
   std::uint64_t appended_bytes = 0;
   std::uint64_t appended_records = 0;
   std::uint64_t appends_refused = 0;
-  std::uint64_t reads = 0;
+  std::uint64_t appends_failed = 0;  // of these: what Kafka counts as a failed request
+  std::uint64_t rejected_bytes = 0;  // of batches that were too large
+  std::uint64_t own_bytes = 0;       // this and the next: of coordinators, and markers
+  std::uint64_t own_records = 0;
+  std::uint64_t reads = 0;  // of followers too
   std::uint64_t read_bytes = 0;
   std::uint64_t reads_refused = 0;
-  // Between replicas; counted by loop only.
-  std::uint64_t replicated_in_bytes = 0;
+  std::uint64_t reads_failed = 0;  // as appends_failed; of followers too
   std::uint64_t replicated_out_bytes = 0;
-  std::uint64_t isr_shrinks = 0;  // this and the next two: counted by the partition's leader
+  // Counted by loop only.
+  std::uint64_t replicated_in_bytes = 0;
+  std::uint64_t isr_shrinks = 0;  // this and the next: that the partition's leader has asked for
   std::uint64_t isr_expands = 0;
-  std::uint64_t unclean_elections = 0;
 
   void count_append(std::size_t bytes, std::uint64_t records) {
     ++appends;
     appended_bytes += bytes;
     appended_records += records;
   }
-  void count_read(std::size_t bytes, bool refused) {
+  // `is_in_log`: count_append() has had the batch, and its replication has failed.
+  void count_refused_append(wire::ErrorCode error, std::size_t bytes, bool is_in_log);
+  void count_read(std::size_t bytes, wire::ErrorCode error, bool of_follower) {
     ++reads;
-    read_bytes += bytes;
-    reads_refused += refused ? 1 : 0;
+    (of_follower ? replicated_out_bytes : read_bytes) += bytes;
+    if (error != wire::ErrorCode::kNone) count_refused_read(error, of_follower);
   }
-  Traffic& operator+=(const Traffic& other) {
-    appends += other.appends;
-    appended_bytes += other.appended_bytes;
-    appended_records += other.appended_records;
-    appends_refused += other.appends_refused;
-    reads += other.reads;
-    read_bytes += other.read_bytes;
-    reads_refused += other.reads_refused;
-    replicated_in_bytes += other.replicated_in_bytes;
-    replicated_out_bytes += other.replicated_out_bytes;
-    isr_shrinks += other.isr_shrinks;
-    isr_expands += other.isr_expands;
-    unclean_elections += other.unclean_elections;
-    return *this;
-  }
+  void count_refused_read(wire::ErrorCode error, bool of_follower);
+  Traffic& operator+=(const Traffic& other);
 };
+
+struct ListenerStats {
+  std::uint64_t accepted = 0;  // connections
+  std::uint64_t closed = 0;
+  std::uint64_t failed_logins = 0;  // with SASL or a certificate
+};
+using StatsByListener = std::map<std::string, ListenerStats, std::less<>>;
 
 // Where a request is, from the arrival of its last byte until its answer has left.
 enum class Phase : std::uint8_t {
@@ -94,6 +97,8 @@ struct ApiStats {
     }
     total.add(sum);
   }
+  ApiStats& operator+=(const ApiStats& other);
+  void subtract_times(const ApiStats& part);
 };
 
 class RequestStats {
@@ -101,6 +106,7 @@ class RequestStats {
   Traffic traffic;
   std::uint64_t logins = 0;  // with SASL
   std::uint64_t failed_logins = 0;
+  ApiStats follower_fetches;  // their times, which those of Fetch include; also of the quorum
 
   // Of the APIs that were asked for, in the order in which they first were.
   [[nodiscard]] std::span<const ApiStats> apis() const { return apis_; }
@@ -113,31 +119,9 @@ class RequestStats {
     return apis_[place - 1U];
   }
 
-  RequestStats& operator+=(const RequestStats& other) {
-    for (const ApiStats& from : other.apis_) {
-      ApiStats& to = of(from.key);
-      to.slow += from.slow;
-      to.throttled += from.throttled;
-      to.throttle_time += from.throttle_time;
-      to.charged_bytes += from.charged_bytes;
-      to.errors += from.errors;
-      to.total.merge(from.total);
-      for (std::size_t i = 0; i < kPhases; ++i) to.phases[i].merge(from.phases[i]);
-    }
-    traffic += other.traffic;
-    logins += other.logins;
-    failed_logins += other.failed_logins;
-    return *this;
-  }
+  RequestStats& operator+=(const RequestStats& other);
   // Leaves the requests that came since `earlier`, a copy of this one.
-  RequestStats& operator-=(const RequestStats& earlier) {
-    for (const ApiStats& before : earlier.apis_) {
-      ApiStats& api = of(before.key);
-      api.total.subtract(before.total);
-      for (std::size_t i = 0; i < kPhases; ++i) api.phases[i].subtract(before.phases[i]);
-    }
-    return *this;
-  }
+  RequestStats& operator-=(const RequestStats& earlier);
 
  private:
   std::vector<ApiStats> apis_;

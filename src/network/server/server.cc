@@ -37,6 +37,7 @@ Server::Server(Processor& processor, ListenerInfo listener)
 rt::Task<rt::IoResult<void>> Server::listen() {
   acceptor_ = CO_TRY(co_await processor_->loop().net().listen(listener_.bind));
   listener_.bind.port = acceptor_->local().port;
+  processor_->listener_stats().try_emplace(listener_.name);
   co_return {};
 }
 
@@ -106,7 +107,11 @@ void Server::begin_accepted(rt::Task<> connection) {
 }
 
 rt::Task<> Server::run_accepted(rt::Task<> connection) {
+  // The connections of clients count from their admission.
+  const bool counts = listener_.kind == ListenerKind::kController;
+  if (counts) ++processor_->listener_stats()[listener_.name].accepted;
   co_await std::move(connection);
+  if (counts) ++processor_->listener_stats()[listener_.name].closed;
   --accepted_;
 }
 

@@ -25,6 +25,7 @@ inline constexpr base::Duration kSlowLinesPeriod = std::chrono::seconds(10);
 struct ServedRequest {
   wire::ApiKey api_key{};
   std::int16_t api_version = 0;
+  bool is_follower_fetch = false;  // known once it is ready
   base::CorrelationId correlation_id;
   std::string client_id;
   base::Instant arrived;

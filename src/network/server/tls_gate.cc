@@ -59,6 +59,7 @@ TlsGate::TlsGate(Processor& processor, const ListenerInfo& listener)
 
 void TlsGate::refuse(const RequestContext& context, std::string_view why, bool is_login) {
   listener_->tls->failed_handshakes.fetch_add(1, std::memory_order_relaxed);
+  if (is_login) ++processor_->listener_stats()[listener_->name].failed_logins;
   processor_->peer_log().write(base::LogLevel::kWarn,
                                "closing the connection from {} on listener {}, which uses TLS: {}",
                                {context.peer.to_string(), listener_->name, why});

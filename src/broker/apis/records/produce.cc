@@ -38,6 +38,7 @@ struct ProduceItem {
   std::size_t position = 0;  // of the partition in the request, counted over all topics
   base::TopicIdPartition id;
   base::SharedBytes records;
+  std::size_t bytes = records.size();  // which stay when the records are let go
   ProduceOutcome outcome;
   std::unique_ptr<TxnClaim> claim;  // of a transactional batch
 };
@@ -230,7 +231,7 @@ rt::Task<Produced> produce_here(ApiContext& shard, base::ReusedVector<ProduceIte
     if (item.outcome.error == wire::ErrorCode::kNone) continue;
     Partition* partition = shard.partitions().find(item.id);
     if (partition == nullptr) continue;
-    partition->count_refused_append();
+    partition->count_refused_append(item.outcome, item.bytes);
     if (item.outcome.error != wire::ErrorCode::kOutOfOrderSequenceNumber) continue;
     co_await doubt_sequence_error(&shard, partition, &item.outcome);
   }
