@@ -366,6 +366,8 @@ def kafka_():
     yield beside("tools", "tests/kafka/tools/run.py", MOLDAU, newest, home, logs, shows=True,
                  **breadth)
     yield beside("commands", "tests/commands/on_kafka.py", logs, newest, **breadth)
+    yield beside("metrics", "tests/kafka/metrics/run.py", logs, NEWEST, shows=True,
+                 holds=["jvms"], level=Level.ALL)
     # Whether each row gives figures, not which.
     smoke, needs = ["tests/bench/smoke.py", MOLDAU, logs], [tool("go"), flights()]
     yield (some := beside("bench-smoke", *smoke, "--quick", needs=needs, load=Load.BUSY, **breadth))
