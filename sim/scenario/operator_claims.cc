@@ -275,8 +275,12 @@ std::string judge_verdict(const CommandScene& scene, const std::string& topic, b
     // A source that ends before what was copied is a difference too, whatever its keys have.
     const bool lost = told->state == wire::link_word::kStopped &&
                       told->problem.contains("The source has lost records");
-    return !equal && !lost && source->table() == copy->table()
-               ? "verify: the tables of " + topic + " differ, it says, but they are equal"
+    const bool same = copy->compacted
+                          ? source->table() == copy->table()
+                          : std::ranges::is_permutation(source->records, copy->records, {},
+                                                        &SeenRecord::value, &SeenRecord::value);
+    return !equal && !lost && same
+               ? "verify: the regions of " + topic + " differ, it says, but they are equal"
                : "";
   }
   const std::string wrong = scene.model->conflict(*source, *copy, topic);

@@ -5,7 +5,7 @@ import random
 from cut_wire import Transactions
 from harness import expect, guards
 from regions import Region, merge_all, wait_until_merged
-from test_continuity import earliest, names, stops
+from test_continuity import earliest, names, ranges, stops
 from test_cut import COMMITTED, begin, fail_over, hold_the_cut, wait_for_committed
 from test_cut_progress import OFTEN, SELDOM
 from test_producers import Producer, settled
@@ -270,3 +270,25 @@ def test_a_merge_passes_over_deleted_copies_of_its_own_records_and_no_other(fold
             expect_no_gap(us, "eu", topic, "merging")
             expect(us.values(topic) == [*names("own", 5), "new"], us.values(topic))
         expect(stops(us, "eu", "mixed") == [(0, "gap", 0, 4)], us.link("eu"))
+
+
+@guards("link-source")
+def test_a_merge_passes_what_has_expired_in_an_outage_and_no_more(folder):
+    with Region(folder, "eu", settings=OFTEN) as eu, Region(folder, "us", settings=OFTEN) as us:
+        limits = {"moves": (2000, 2000), "longer-in-us": (2000, -1), "trimmed": (MONTH_MS,) * 2}
+        for topic, both in limits.items():
+            for region, limit in zip((eu, us), both, strict=True):
+                region.create_topic(topic, 1, "-c", f"retention.ms={limit}")
+        merge_all((eu, us), ".*")
+        wait_until_merged((eu, us), *limits)
+        us[1].kill()
+        for topic in limits:
+            eu.write(topic, range(5))
+        trim(eu, "trimmed", 5)
+        eu.wait("the records expire", lambda: all(earliest(eu, each) == 5 for each in limits))
+        us.start()
+        for topic in ("longer-in-us", "trimmed"):
+            expect(stops(us, "eu", topic) == [(0, "gap", 0, 4)], us.link("eu"))
+        us.wait_for_no_lag("eu", "moves")
+        told = us.wait_for_state("eu", "moves", "merging")
+        expect(ranges(told["skipped"]) == [(0, "gap", 0, 4)], "only the outage speaks for expiry")

@@ -69,6 +69,46 @@ def test_tables_converge_and_keep_the_writes_that_lose(folder):
 
 
 @guards("links")
+def test_a_write_that_comes_by_two_ways_is_no_conflict(folder):
+    eager = {"log.cleaner.backoff.ms": 100}
+    with (Region(folder, "eu") as eu, Region(folder, "us", settings=eager) as us,
+          Region(folder, "asia", settings=eager) as asia):
+        regions = (eu, us, asia)
+        for region in regions:
+            region.create_topic("scores", 1, *TABLE, "-c", "min.cleanable.dirty.ratio=0")
+        merge_all(regions, "scores", "--conflicts")
+        wait_until_merged(regions, "scores")
+
+        def compact(region, value):
+            def is_gone():
+                region.write("scores", ["filler:x"], *KEYED)
+                return value not in region.values("scores")
+            region.run("config", "set", "topic", "scores", "segment.ms=1")
+            region.wait(f"compaction in {region.name}", is_gone)
+
+        # asia overwrites `ann` without knowing of eu's write, and us compacts `bob` before asia
+        # has seen it.
+        set_links("pause", asia)
+        eu.write("scores", ["ann:eu", "bob:first", "cem:second", "dan:eu"], *KEYED)
+        us.wait_for_no_lag("eu", "scores")
+        asia.write("scores", ["ann:asia"], *KEYED)
+        us.write("scores", ["bob:us"], *KEYED)
+        compact(us, "first")
+        asia.run("link", "resume", "us")
+        asia.wait_for_no_lag("us", "scores")
+        asia.write("scores", ["cem:"], *KEYED)
+        us.write("scores", ["dan:"], *KEYED)
+        asia.wait_for_no_lag("us", "scores")
+        compact(asia, "second")
+        asia[1].stop()
+        asia.start()
+        asia.run("link", "resume", "eu")
+        wait_until_merged(regions, "scores")
+        kept = {region.name: region.table("scores.conflicts") for region in regions}
+        expect(kept == {"eu": {}, "us": {}, "asia": {"ann": "eu"}}, kept)
+
+
+@guards("links")
 def test_conflicts_go_to_no_topic_that_the_link_has_not_created(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         def is_refused_until_the_topic_is_deleted():

@@ -1,8 +1,11 @@
 """moldau link verify."""
 
+import concurrent.futures
+import itertools
 import json
 import shutil
 
+from cut_wire import Transactions
 from harness import expect, guards
 from regions import Region, merge_all, numbered, wait_until_merged
 
@@ -70,13 +73,36 @@ def test_verify_counts_what_merged_tables_still_owe_each_other(folder):
         wait_until_merged(regions, "scores")
         told = verified(us, "eu")
         expect(counts(told["scores"]) == ("equal", 11, 0, 0), told)
-        expect(told["chat"]["result"] == "left-out", told)
-        verified(us, "eu", "-t", "chat", status=1)
+        expect(counts(told["chat"]) == ("equal", 0, 0, 0), told)
 
         us.run("link", "pause", "eu")
         eu.write("scores", ["both:later", "eu0:"], *KEYED)
         expect(counts(verified(us, "eu")["scores"]) == ("equal", 9, 2, 0), "two keys are behind")
         expect(verified(eu, "us")["scores"]["newer_here"] == 2, "two keys are newer in eu")
+
+
+@guards("links")
+def test_verify_is_quiet_while_merging_regions_write(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us, Region(folder, "asia") as asia:
+        regions = (eu, us, asia)
+        for region in regions:
+            region.create_topic("chat", 2)
+        merge_all(regions, "chat")
+        wait_until_merged(regions, "chat")
+        aborted = Transactions(eu, "aborted")
+        aborted.send("chat", "never merged")
+        aborted.end(commit=False)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            writers = [pool.submit(region.write, "chat", range(600), "--rate", 200,
+                                   "--transactional-id", "t", "--commit-every", 10)
+                       for region in regions]
+            while not all(writer.done() for writer in writers):
+                for here, there in itertools.permutations(regions, 2):
+                    verified(here, there.name)
+            for writer in writers:
+                writer.result()
+        wait_until_merged(regions, "chat")
+        us.wait("all records", lambda: verified(us, "eu")["chat"]["compared"] == 1800)
 
 
 @guards("links")

@@ -350,7 +350,7 @@ void add_link_create(CLI::App& link, Action& action) {
 
 void add_link_verify(CLI::App& link, Action& action) {
   const LinkSubcommand verify = add_link_command<&verify_link>(
-      link, action, "verify", "Compare mirrors and merged tables with their source",
+      link, action, "verify", "Compare mirrors and merged topics with their source",
       "It reads all records of both sides, and fails at a difference.\n\n"
       "Example:\n  moldau link verify from-eu --topic orders");
   verify.takes_name();

@@ -41,6 +41,18 @@ boost::json::object verdict_document(const TopicVerdict& verdict) {
                            {"problem", nullptr},
                            {"difference", nullptr}};
   if (!verdict.why.empty()) told["problem"] = verdict.why;
+  boost::json::array missing;
+  for (const link_verify::Missing& one : verdict.missing) {
+    missing.push_back(boost::json::object{
+        {"partition", one.partition.value()},
+        {"origin",
+         one.cluster_id.empty() ? boost::json::value() : boost::json::value(one.cluster_id)},
+        {"missing_at", one.lack.side == link_verify::Side::kCopy ? "here" : "source"},
+        {"records", one.lack.records},
+        {"first_offset", one.lack.first.value()},
+        {"last_offset", one.lack.last.value()}});
+  }
+  told["missing"] = std::move(missing);
   if (!outcome.difference) return told;
   const auto or_null = [](base::Offset offset) {
     return offset == base::kNoOffset ? boost::json::value() : boost::json::value(offset.value());
@@ -61,7 +73,8 @@ boost::json::object verdict_document(const TopicVerdict& verdict) {
 std::string verdict_sentence(const TopicVerdict& verdict) {
   constexpr std::size_t kKeyBytesShownMax = 200;
   const std::optional<link_verify::Difference>& found = verdict.outcome.difference;
-  if (!found && verdict.kind == TopicVerdict::Kind::kEqual && verdict.outcome.newer_here > 0) {
+  if (!found && verdict.kind == TopicVerdict::Kind::kEqual && verdict.is_table &&
+      verdict.outcome.newer_here > 0) {
     return printable(verdict.why) + (verdict.why.empty() ? "" : " ") +
            std::to_string(verdict.outcome.newer_here) +
            " key(s) have a later write here than at the source. The link in the other direction "
@@ -90,7 +103,11 @@ void print_verdicts(const std::vector<TopicVerdict>& verdicts) {
   }
   table.print();
   for (const TopicVerdict& verdict : verdicts) {
-    const std::string text = verdict_sentence(verdict);
+    for (const link_verify::Missing& one : verdict.missing) {
+      std::cout << escaped(verdict.name.value()) << ": partition " << one.partition.value() << ". "
+                << printable(one.what) << "\n";
+    }
+    const std::string text = verdict.missing.empty() ? verdict_sentence(verdict) : "";
     if (!text.empty()) std::cout << escaped(verdict.name.value()) << ": " << text << "\n";
   }
 }

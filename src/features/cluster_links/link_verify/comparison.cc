@@ -26,7 +26,9 @@ Digest digest_of(const record::BatchHeader& header, const record::RecordView& re
   Digest digest{.offset = record.offset,
                 .content = base::sip_hash(kDigestKey, std::as_bytes(std::span(parts))).low,
                 .is_tombstone = !record.value,
-                .version = links::version_of(header, holder)};
+                .version = links::version_of(header, holder),
+                .time = record.timestamp};
+  digest.origin_offset = digest.version.end - (header.next_offset() - record.offset);
   if (record.key) digest.key = base::sip_hash(kDigestKey, *record.key);
   digest.is_abort_marker = header.attributes.control() && record.key &&
                            record::parse_control_key(*record.key) == record::ControlType::kAbort;

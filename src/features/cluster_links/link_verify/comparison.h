@@ -26,6 +26,9 @@ struct Digest {
   bool is_tombstone = false;
   bool is_abort_marker = false;
   links::Version version;
+  // In a merged topic, the record's offset in the region in which it was first written.
+  base::Offset origin_offset{-1};
+  base::Timestamp time{-1};
 };
 
 // Returns the digests of the records from offset `from` on. In a merged topic (one that clients
@@ -45,6 +48,18 @@ struct Difference {
   friend bool operator==(const Difference&, const Difference&) = default;
 };
 
+// The records of one origin that one side of a merged topic without compaction lacks.
+struct Lack {
+  base::ProducerId origin;
+  Side side = Side::kCopy;
+  std::int64_t records = 0;
+  // The offsets of the first and the last of them, on the side that has them.
+  base::Offset first{-1};
+  base::Offset last{-1};
+
+  friend bool operator==(const Lack&, const Lack&) = default;
+};
+
 struct Outcome {
   // The number of records that were compared, or of keys in a compacted topic.
   std::int64_t compared = 0;
@@ -52,11 +67,12 @@ struct Outcome {
   std::int64_t behind = 0;
   // The number of offsets or keys that one side has deleted through retention or DeleteRecords.
   std::int64_t deleted = 0;
-  // In a compacted merged topic (one that clients write in several regions), the number of keys
-  // whose last write in this cluster has not reached the source cluster yet.
+  // In a merged topic (one that clients write in several regions), the number of records, or of
+  // keys, whose last write in this cluster has not reached the source cluster yet.
   std::int64_t newer_here = 0;
   // The first difference, or std::nullopt if none was found.
   std::optional<Difference> difference;
+  std::vector<Lack> lacks;
 };
 
 // The offset range in which all records of one side were read, from `start` up to but excluding

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <utility>
 
 #include "base/result.h"
 #include "client/link_admin.h"
 #include "client/log_piece.h"
+#include "link_verify/union_comparison.h"
 #include "record/piecewise_reader.h"
 #include "wire/chained_mirror.h"
 
@@ -15,6 +17,8 @@ namespace {
 
 using client::ClientResult;
 using LinkedTopic = wire::DescribeLinksResponse::Topic;
+// The links of this cluster that have a topic, each with its state there.
+using TopicInLinks = std::map<std::string, const LinkedTopic*>;
 
 // A table is read until its end stands still, since compaction may have taken a key's record for
 // the sake of one beyond the first end. Compaction does not come this close to a moving end.
@@ -22,6 +26,38 @@ constexpr int kFetchesBeyondEndMax = 20;
 constexpr base::Duration kEmptyFetchPause = std::chrono::milliseconds(100);
 // Beyond the end of every log.
 constexpr base::Offset kPastAllRecords(std::int64_t{1} << 61);
+
+// Why the link brings no records of the topic at present; empty if it does, or is only paused.
+std::string why_idle(const TopicInLinks& links, const std::string& link) {
+  const auto found = links.find(link);
+  if (found == links.end()) return "No link brings records from there.";
+  const LinkedTopic& topic = *found->second;
+  if (topic.state == wire::link_word::kMerging && topic.problem.empty()) return {};
+  return "The link " + link + " brings no records at present: see moldau link describe " + link +
+         ".";
+}
+
+Missing name_origin(base::PartitionIndex partition, const Lack& lack,
+                    const wire::ReadSourceResponse& told, const TopicInLinks& links) {
+  Missing missing{.partition = partition, .lack = lack};
+  std::string name = "a topic that this cluster does not merge (any more)";
+  std::string why;
+  for (const auto& origin : told.origins) {
+    if (origin.id != lack.origin) continue;
+    missing.cluster_id = origin.cluster_id;
+    name = "cluster " + origin.cluster_id;
+    if (origin.link.empty()) continue;
+    name += " (" + origin.link + ")";
+    why = why_idle(links, origin.link);
+  }
+  const bool here = lack.side == Side::kCopy;
+  missing.what = std::string(here ? "This cluster" : "The source") + " lacks " +
+                 std::to_string(lack.records) + " record(s) that were written in " + name + ". " +
+                 (here ? "The source" : "This cluster") + " has them between the offsets " +
+                 std::to_string(lack.first.value()) + " and " + std::to_string(lack.last.value()) +
+                 "." + (why.empty() ? "" : " ") + why;
+  return missing;
+}
 
 // One side of a partition, as far as it has been read.
 struct Reading {
@@ -40,11 +76,14 @@ class PartitionVerifier {
         on_read_(std::move(on_read)) {}
 
   // `copied`: how far a merging link has read the source.
-  rt::Task<ClientResult<Outcome>> compare(base::Offset copied);
+  rt::Task<ClientResult<Outcome>> compare(base::Offset copied, const TopicInLinks* links);
   rt::Task<std::optional<std::string>> key_of(Difference difference);
   // What the broker has told with the source's last records.
   [[nodiscard]] const wire::ReadSourceResponse& told() const { return told_; }
 
+  [[nodiscard]] bool is_left_out() const {
+    return told_.merged && !told_.compacted && told_.origins.empty();
+  }
   [[nodiscard]] bool begins_later() const { return copy_.read.start > source_.read.start; }
 
  private:
@@ -52,6 +91,8 @@ class PartitionVerifier {
   rt::Task<ClientResult<std::vector<Digest>>> read_on(Reading* reading);
   rt::Task<ClientResult<Outcome>> compare_logs(std::vector<Digest> first);
   rt::Task<ClientResult<Outcome>> compare_tables(std::vector<Digest> first, base::Offset copied);
+  rt::Task<ClientResult<Outcome>> compare_unions(std::vector<Digest> first,
+                                                 const TopicInLinks* links);
   rt::Task<ClientResult<void>> read_table(Reading* reading, TableComparison* table);
 
   client::Cluster* cluster_;
@@ -69,7 +110,7 @@ rt::Task<ClientResult<client::LogPiece>> PartitionVerifier::fetch(Side side, bas
     client::PieceWanted wanted{.partition = partition_,
                                .topic_id = told_.topic_id,
                                .from = from,
-                               .committed = told_.compacted};
+                               .committed = told_.compacted || told_.merged};
     co_return co_await client::fetch_piece(cluster_, std::move(wanted));
   }
   wire::ReadSourceRequest request;
@@ -107,13 +148,19 @@ rt::Task<ClientResult<std::vector<Digest>>> PartitionVerifier::read_on(Reading* 
     }
     reading->read = {.start = piece.start, .end = std::max(from, next)};
     reading->end = piece.end;
-    if (told_.compacted) links::keep_committed(*batches, links::aborted_from(piece.aborted));
+    if (told_.compacted || told_.merged)
+      links::keep_committed(*batches, links::aborted_from(piece.aborted));
     auto digests =
         digests_of(*batches, from, is_source ? told_.source_origin : told_.own_origin, contexts_);
     if (!digests) co_return unreadable(digests.error());
     on_read_(digests->size(), piece.records.size());
     co_return std::move(*digests);
   }
+}
+
+auto truncated_meanwhile() {
+  return client::fail(client::ClientErrorKind::kUsage,
+                      "A log was truncated during the comparison. Try again.");
 }
 
 rt::Task<ClientResult<Outcome>> PartitionVerifier::compare_logs(std::vector<Digest> first) {
@@ -126,15 +173,38 @@ rt::Task<ClientResult<Outcome>> PartitionVerifier::compare_logs(std::vector<Dige
   while (!logs.outcome().difference && std::min(source_.read.end, copy_.read.end) < upto) {
     Reading* lower = source_.read.end <= copy_.read.end ? &source_ : &copy_;
     const std::vector<Digest> digests = CO_TRY(co_await read_on(lower));
-    if (lower->end < upto) {
-      co_return client::fail(client::ClientErrorKind::kUsage,
-                             "A log was truncated during the comparison. Try again.");
-    }
+    if (lower->end < upto) co_return truncated_meanwhile();
     logs.add(lower->side, digests, lower->read);
   }
   Outcome outcome = logs.outcome();
   outcome.behind = source_end - upto;
   co_return outcome;
+}
+
+rt::Task<ClientResult<Outcome>> PartitionVerifier::compare_unions(std::vector<Digest> first,
+                                                                  const TopicInLinks* links) {
+  UnionTerms terms{.source_origin = told_.source_origin, .own_origin = told_.own_origin};
+  for (const auto& origin : told_.origins) {
+    terms.same_as[origin.id] = origin.same_as;
+    if (why_idle(*links, origin.link).empty()) terms.arriving.insert(origin.id);
+  }
+  if (told_.retention_ms >= 0)
+    terms.expired_before = cluster_->loop().wall_now() - told_.retention_ms;
+  terms.copy_end = CO_TRY(co_await fetch(Side::kCopy, kPastAllRecords)).end;
+  terms.source_end = CO_TRY(co_await fetch(Side::kSource, kPastAllRecords)).end;
+  UnionComparison logs(terms);
+  logs.add(Side::kSource, std::exchange(first, {}), source_.read);
+  for (;;) {
+    while (const std::optional<Side> side = logs.next()) {
+      Reading* reading = side == Side::kSource ? &source_ : &copy_;
+      const std::vector<Digest> digests = CO_TRY(co_await read_on(reading));
+      if (reading->end < (side == Side::kSource ? terms.source_end : terms.copy_end))
+        co_return truncated_meanwhile();
+      logs.add(*side, digests, reading->read);
+    }
+    if (!logs.needs_another_pass()) co_return logs.outcome();
+    source_.read = copy_.read = {};
+  }
 }
 
 rt::Task<ClientResult<void>> PartitionVerifier::read_table(Reading* reading,
@@ -160,9 +230,11 @@ rt::Task<ClientResult<Outcome>> PartitionVerifier::compare_tables(std::vector<Di
                          : table.of_mirror(source_.read, copy_.read);
 }
 
-rt::Task<ClientResult<Outcome>> PartitionVerifier::compare(base::Offset copied) {
+rt::Task<ClientResult<Outcome>> PartitionVerifier::compare(base::Offset copied,
+                                                           const TopicInLinks* links) {
   std::vector<Digest> first = CO_TRY(co_await read_on(&source_));
-  if (told_.merged && !told_.compacted) co_return Outcome();
+  if (is_left_out()) co_return Outcome();
+  if (told_.merged && !told_.compacted) co_return co_await compare_unions(std::move(first), links);
   Outcome outcome;
   if (told_.compacted) {
     outcome = CO_TRY(co_await compare_tables(std::move(first), copied));
@@ -218,8 +290,9 @@ std::optional<TopicVerdict> verdict_by_state(const LinkedTopic& topic) {
 }
 
 rt::Task<TopicVerdict> verify_topic(client::Cluster* cluster, std::string link,
-                                    const LinkedTopic* topic, Progress* progress,
+                                    const TopicInLinks* links, Progress* progress,
                                     const std::function<void(const Progress&)>* on_progress) {
+  const LinkedTopic* topic = links->at(link);
   TopicVerdict verdict{.name = topic->name};
   cluster->mark_stale(topic->name);
   const auto on_read = [progress, on_progress](std::size_t records, std::size_t bytes) {
@@ -230,12 +303,14 @@ rt::Task<TopicVerdict> verify_topic(client::Cluster* cluster, std::string link,
   for (const auto& partition : topic->partitions) {
     PartitionVerifier verifier(*cluster, link,
                                {.topic = topic->name, .partition = partition.partition}, on_read);
-    auto outcome = co_await verifier.compare(partition.position);
+    auto outcome = co_await verifier.compare(partition.position, links);
     const wire::ReadSourceResponse& told = verifier.told();
-    if (!outcome || (told.merged && !told.compacted)) {
+    if (!outcome || verifier.is_left_out()) {
       verdict.kind = outcome ? TopicVerdict::Kind::kLeftOut : TopicVerdict::Kind::kFailed;
-      verdict.why = outcome ? "It is merged without compaction, so its regions differ by design."
-                            : outcome.error().message;
+      verdict.why = outcome
+                        ? "Its records cannot be told apart by their region: the broker is older "
+                          "than 0.19.0, or the regions share records through a fork or a promotion."
+                        : outcome.error().message;
       break;
     }
     ++progress->partitions_done;
@@ -247,6 +322,8 @@ rt::Task<TopicVerdict> verify_topic(client::Cluster* cluster, std::string link,
       verdict.why = "The copy lacks the source's oldest records. The link does not copy them.";
     }
     verdict.outcome.newer_here += outcome->newer_here;
+    for (const Lack& lack : outcome->lacks)
+      verdict.missing.push_back(name_origin(partition.partition, lack, told, *links));
     verdict.outcome.difference = std::move(outcome->difference);
     if (const std::optional<Difference>& found = verdict.outcome.difference) {
       verdict.partition = partition.partition;
@@ -261,6 +338,25 @@ rt::Task<TopicVerdict> verify_topic(client::Cluster* cluster, std::string link,
     break;
   }
   co_return verdict;
+}
+
+void take_first_missing(TopicVerdict& verdict) {
+  const Missing& first = verdict.missing.front();
+  const bool here = first.lack.side == Side::kCopy;
+  verdict.kind = TopicVerdict::Kind::kDifferent;
+  verdict.partition = first.partition;
+  verdict.outcome.difference = {.source_offset = here ? first.lack.first : base::kNoOffset,
+                                .offset = here ? base::kNoOffset : first.lack.first,
+                                .what = first.what};
+}
+
+TopicInLinks states_of(const base::TopicName& name, const wire::DescribeLinksResponse& all) {
+  TopicInLinks links;
+  for (const auto& link : all.links) {
+    const auto found = std::ranges::find(link.topics, name, &LinkedTopic::name);
+    if (found != link.topics.end()) links[link.name] = &*found;
+  }
+  return links;
 }
 
 // What the source has deleted, and what is behind, was not compared. The link knows more of it.
@@ -293,6 +389,10 @@ rt::Task<ClientResult<std::vector<TopicVerdict>>> verify_link(
   std::erase_if(linked, [&](const LinkedTopic& topic) {
     return !topics.empty() && std::ranges::count(topics, topic.name) == 0;
   });
+  // In a merge, the other links tell whose records are still on their way.
+  wire::DescribeLinksResponse all;
+  if (!linked.empty() && described.links.front().mode == "merge")
+    all = CO_TRY(co_await client::describe_links(cluster, {}, false));
   Progress progress;
   for (const LinkedTopic& topic : linked) progress.partitions += topic.partitions.size();
   std::vector<TopicVerdict> verdicts;
@@ -300,7 +400,10 @@ rt::Task<ClientResult<std::vector<TopicVerdict>>> verify_link(
     const std::size_t done = progress.partitions_done + topic.partitions.size();
     progress.topic = topic.name;
     std::optional<TopicVerdict> verdict = verdict_by_state(topic);
-    if (!verdict) verdict = co_await verify_topic(cluster, link, &topic, &progress, &on_progress);
+    TopicInLinks links = states_of(topic.name, all);
+    links[link] = &topic;
+    if (!verdict) verdict = co_await verify_topic(cluster, link, &links, &progress, &on_progress);
+    if (!verdict->missing.empty()) take_first_missing(*verdict);
     if (verdict->kind == TopicVerdict::Kind::kEqual) qualify_equal(*verdict, topic);
     verdicts.push_back(std::move(*verdict));
     progress.partitions_done = done;

@@ -13,6 +13,16 @@
 
 namespace moldau::link_verify {
 
+// Records that one side of a merged topic without compaction lacks, and no link is bringing.
+struct Missing {
+  base::PartitionIndex partition;
+  Lack lack;
+  // The cluster in which they were written; empty if this cluster does not know it any more.
+  std::string cluster_id;
+  // All that in sentences.
+  std::string what;
+};
+
 struct TopicVerdict {
   enum class Kind : std::uint8_t {
     // The two sides agree in everything that `outcome.compared` counts.
@@ -22,7 +32,7 @@ struct TopicVerdict {
     // link has stopped copying the topic.
     kFailed,
     // The topic was skipped, because the link does not copy it at present, or because it is a
-    // merged topic (one that clients write in several regions) without compaction.
+    // merged topic (one that clients write in several regions) whose origins cannot be told apart.
     kLeftOut,
   };
 
@@ -40,6 +50,8 @@ struct TopicVerdict {
   // The key that differs. It is set only for a compacted topic, and only if its record could be
   // read again.
   std::optional<std::string> key;
+  // Of all partitions. The first is also `outcome.difference`.
+  std::vector<Missing> missing;
 };
 
 struct Progress {

@@ -163,6 +163,8 @@ class MergeSink final : public Sink {
     if (partition == nullptr) co_return try_again();
     if (!batches.empty()) {
       const record::BatchHeader newest = batches.back().header();
+      if (pull_->target.table != nullptr && links::has_holes(batches, pull_->cursor))
+        pull_->target.table->compacted_at = context_->loop->wall_now();
       std::vector<links::AbortedFrom> aborted;
       if (const auto& told = data->aborted_transactions) aborted = links::aborted_from(*told);
       links::keep_committed(batches, std::move(aborted));
@@ -229,7 +231,10 @@ class MergeSink final : public Sink {
     told.position = committed_.last.end;
     // No epoch is stored before its witness.
     const bool witnessed = pull_->intended().witness == pull_->target.stored.note.witness;
-    told.checkpoint = (witnessed ? committed_ : pull_->target.checkpoint).text();
+    links::Checkpoint checkpoint = witnessed ? committed_ : pull_->target.checkpoint;
+    checkpoint.complete_at =
+        links::coarse_time(pull_->complete_at, partition.log()->options().retention_time.count());
+    told.checkpoint = checkpoint.text();
   }
 
  private:
@@ -267,6 +272,23 @@ class MergeSink final : public Sink {
             .delete_horizon = context_->loop->time_bounds().stamp + kept,
             .keeps_losers = context_->link.is_on(wire::link_setting::kConflicts),
             .peer_cluster_id = pull_->target.peer_cluster_id};
+  }
+
+  // What compaction may hide of the writes that a table has had.
+  links::CompactedPast compacted_past(const storage::Log& log) {
+    Table& table = *pull_->target.table;
+    if (std::exchange(table.cleaned_upto, log.cleaned_upto()) != log.cleaned_upto())
+      table.compacted_at = context_->loop->wall_now();
+    links::CompactedPast past{.until = table.compacted_at};
+    const base::ProducerId origin = pull_->target.peer_origin();
+    const logstate::ProducerEntry* entry = log.producers().find(origin);
+    for (std::size_t i = 0; entry != nullptr && i < entry->batch_count(); ++i) {
+      const logstate::BatchMetadata& batch = entry->batch(i);
+      if (batch.last_offset >= log.cleaned_upto()) break;
+      past.peer_end = record::Origin::of(origin, entry->epoch, batch.first_sequence()).end;
+      past.imported_at = batch.last_offset;
+    }
+    return past;
   }
 
   void note_committed(const storage::Log& log) {
@@ -377,6 +399,8 @@ class MergeSink final : public Sink {
                        " s ahead of this broker's clock. Correct the clocks; raise the topic's "
                        "message.timestamp.after.max.ms to take the records now.");
     }
+    if (context_->link.is_on(wire::link_setting::kConflicts))
+      pull_->target.table->window->keep_history();
     CO_TRY(co_await open_window(pull_->target.table.get(), log, oldest));
     // Most of the log is read while clients write, and only the rest while they wait.
     CO_TRY(co_await scan_to_end(log, batches));
@@ -391,7 +415,9 @@ class MergeSink final : public Sink {
     CO_TRY(co_await scan_to_end(partition->log(), batches));
     const base::Offset end = pull_->target.table->window->scanned_to();
     auto judge = [window = pull_->target.table->window, imports = *batches,
-                  terms = terms_for(*partition)] { return window->judge(imports, terms); };
+                  terms = terms_for(*partition), past = compacted_past(*partition->log())] {
+      return window->judge(imports, terms, past);
+    };
     links::Judged judged = CO_TRY(co_await unpacking(context_->loop, batches, std::move(judge)));
     // A marker takes no turn.
     if (pull_->writable() != partition || partition->log()->end_offset() != end)
@@ -437,9 +463,11 @@ class MergeSink final : public Sink {
                              });
       if (scanned && !window->narrowed() && window->size() > pull_->target.table->keys_max) {
         context_->loop->mark("version window narrowed");
-        scanned = co_await unpacking(context_->loop, imports, [window, wanted = *imports] {
-          return window->narrow_to(wanted);
-        });
+        scanned =
+            co_await unpacking(context_->loop, imports,
+                               [window, wanted = *imports, peer = pull_->target.peer_origin()] {
+                                 return window->narrow_to(wanted, peer);
+                               });
       }
       if (!scanned) co_return try_again(scanned.error());
     }

@@ -49,6 +49,10 @@ struct Table {
   std::size_t keys_max = 0;
   // True if `window` may include records that the log has lost, so that it must be rebuilt.
   bool stale = false;
+  // The Log::cleaned_upto() at the last fetch, and when compaction was last noticed, here or in a
+  // peer's log. The log may lack a write from before then that it would otherwise have imported.
+  std::optional<base::Offset> cleaned_upto;
+  base::Timestamp compacted_at{0};
 };
 
 // Describes one partition to copy, according to the metadata. A "side topic" is the topic

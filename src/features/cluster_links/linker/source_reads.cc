@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <utility>
 
 #include "config/memory_budget.h"
 #include "links/batches.h"
+#include "links/merge_history.h"
 #include "rt/sleep.h"
 
 namespace moldau::linker {
@@ -32,6 +34,37 @@ std::optional<base::TopicId> copied_id(const links::LocalTopic& topic,
   return topic.source_id();
 }
 
+// Empty if both logs have some records as their own, which no origin tells apart from the others.
+std::vector<wire::ReadSourceResponse::Origin> origins_of(const links::LocalTopic& topic,
+                                                         const std::string& cluster_id) {
+  if (!topic.stored().merge.fork_epochs.empty()) return {};
+  const base::ProducerId own = links::origin_id(cluster_id, topic.id());
+  std::map<base::ProducerId, wire::ReadSourceResponse::Origin> origins;
+  const auto lineage = links::PromotionHistory::of(topic.id(), topic.stored(), cluster_id);
+  for (const links::Term& term : lineage.terms()) {
+    const base::ProducerId id = links::origin_id(term.writer, term.topic_id());
+    origins[id] = {.id = id, .same_as = own, .cluster_id = term.writer};
+  }
+  origins[own] = {.id = own, .same_as = own, .cluster_id = cluster_id};
+  const std::vector<links::Peer> peers = links::peers_of(topic.settings());
+  for (const links::Peer& peer : peers) {
+    const base::ProducerId id = links::origin_id(peer.cluster_id, peer.topic_id);
+    if (origins.contains(id)) return {};
+    origins[id] = {.id = id, .same_as = id, .cluster_id = peer.cluster_id, .link = peer.link};
+  }
+  for (const links::Peer& peer : peers) {
+    const std::vector<base::ProducerId> shared = links::shared_origins_of(topic, peer);
+    for (const base::ProducerId id : std::span(shared).subspan(1)) {
+      if (origins[id].same_as == own) return {};
+      origins[id].id = id;
+      origins[id].same_as = shared.front();
+    }
+  }
+  std::vector<wire::ReadSourceResponse::Origin> all;
+  for (auto& [id, origin] : origins) all.push_back(std::move(origin));
+  return all;
+}
+
 }  // namespace
 
 rt::Task<wire::ReadSourceResponse> SourceReads::read(wire::ReadSourceRequest request) {
@@ -53,6 +86,11 @@ rt::Task<wire::ReadSourceResponse> SourceReads::read(wire::ReadSourceRequest req
     response.merged = true;
     response.own_origin = links::origin_id(local_cluster_->broker().cluster_id(), topic->id());
     response.source_origin = links::origin_id(peer->cluster_id, peer->topic_id);
+    if (!response.compacted) {
+      response.origins = origins_of(*topic, local_cluster_->broker().cluster_id());
+      response.retention_ms =
+          local_cluster_->broker().publisher().topic_config(topic->topic())->retention_time.count();
+    }
   }
   const std::int64_t share = config::limit_for(local_cluster_->broker().config().layers,
                                                config::MemoryUse::kLinks, INT64_MAX) /
@@ -61,7 +99,7 @@ rt::Task<wire::ReadSourceResponse> SourceReads::read(wire::ReadSourceRequest req
       .partition = {.topic = request.topic, .partition = request.partition},
       .topic_id = *id,
       .from = request.offset,
-      .committed = response.compacted,
+      .committed = response.compacted || response.merged,
       .bytes_max = static_cast<std::int32_t>(std::clamp(share, kReadBytesMin, kReadBytesMax))};
   auto piece = co_await fetch(*link, std::move(wanted));
   if (!piece) {

@@ -101,9 +101,17 @@ bool may_hold(std::int64_t bytes, const links::Batches& first, base::Offset end)
   return sampled * (1 + kUnsampledGrowth * rest) >= static_cast<double>(bytes);
 }
 
+enum class Deletion : std::uint8_t {
+  kLoss,
+  kFinished,
+  // Only the length of the outage speaks for an expiry. A trim in that time would look the same.
+  kPresumedExpiry,
+};
+
 // `found`: when the link met the gap. A loss does not turn into an expiry while its stop waits.
-rt::Task<Pulled<bool>> is_finished(client::Cluster* source, PullRef pull, storage::Log* log,
-                                   base::Timestamp found) {
+rt::Task<Pulled<Deletion>> judge_gap(client::Cluster* source, PullRef pull, storage::Log* log,
+                                     base::Timestamp found) {
+  using enum Deletion;
   const PendingCheck& check = pull->check;
   if (!check.problem.empty()) co_return try_again(check.problem);
   links::Batches first;
@@ -114,25 +122,27 @@ rt::Task<Pulled<bool>> is_finished(client::Cluster* source, PullRef pull, storag
     first = CO_TRY(co_await source_batches(source, pull, check.shown.start, bytes));
   }
   const std::optional<bool> can_pass = CO_TRY(co_await pull->sink->can_pass_gap(log, &first));
-  if (can_pass || !log->options().cleanup_delete) co_return can_pass.value_or(false);
+  if (can_pass || !log->options().cleanup_delete) co_return can_pass == true ? kFinished : kLoss;
   // The log may have a shortened retention before the pull's target tells of that.
   const broker::ImagePtr image = pull->context->replicas->image();
   const auto own = links::LocalTopic::find(*image, pull->target.source_name.view());
-  if (!own || (!own->merged() && !own->stored().mirror.synced)) co_return false;
+  if (!own || (!own->merged() && !own->stored().mirror.synced)) co_return kLoss;
   const auto age = [found](base::Timestamp time) { return time.value() > 0 ? found - time : -1; };
   links::ExpiryFacts facts = check.expiry;
   facts.retention_ms = log->options().retention_time.count();
   facts.retention_bytes = log->options().retention_bytes;
-  // The last record alone does not tell an outage from a topic that was idle.
-  if (const auto complete = std::max(pull->complete_at, pull->target.synced); complete.value() > 0)
-    facts.behind_ms = age(std::max(pull->last.time, complete));
   // An import or a late event may be older than the records before it, which expire first.
   if (!first.empty() && !record::Origin::of(first.front().header()))
     facts.first_age_ms = age(std::max(first.front().header().max_timestamp, pull->last.time));
   if (facts.retention_bytes >= 0 && may_hold(facts.retention_bytes, first, check.shown.end))
     facts.source_bytes = co_await size_on_disk(
         source, check.leader, {pull->target.source_name, pull->target.id.partition});
-  co_return links::has_expired(facts);
+  if (links::has_expired(facts)) co_return kFinished;
+  // The last record alone does not tell an outage from a topic that was idle.
+  const base::Timestamp complete =
+      std::max({pull->complete_at, pull->target.synced, pull->target.checkpoint.complete_at});
+  if (complete.value() > 0) facts.behind_ms = age(std::max(pull->last.time, complete));
+  co_return links::has_expired(facts) ? kPresumedExpiry : kLoss;
 }
 
 }  // namespace
@@ -189,16 +199,18 @@ rt::Task<PullError> meet_gap(client::Cluster* source, PullRef pull, storage::Log
                         .to = {.end = pull->check.shown.start},
                         .time = stop ? stop->time : context.loop->wall_now()};
   const bool owes = owes_gap(*pull);
+  bool is_listed = false;
   if (owes) {
-    const auto finished = co_await is_finished(source, pull, log, gap.time);
+    const auto judged = co_await judge_gap(source, pull, log, gap.time);
     // A command may have skipped the gap meanwhile.
     if (pull->writable() == nullptr || pull->target.stored.text != before.text)
       co_return PullError();
-    if (!finished && pull->gap_failures < kGapFailuresMax) {
+    if (!judged && pull->gap_failures < kGapFailuresMax) {
       ++pull->gap_failures;
-      co_return finished.error();
+      co_return judged.error();
     }
-    if (!finished.value_or(false)) co_return gap;
+    if (judged.value_or(Deletion::kLoss) == Deletion::kLoss) co_return gap;
+    is_listed = judged == Deletion::kPresumedExpiry && context.kind != PullKind::kMirror;
   }
   links::CopyNote note = pull->intended();
   note.stop.reset();
@@ -211,6 +223,7 @@ rt::Task<PullError> meet_gap(client::Cluster* source, PullRef pull, storage::Log
                       {context.link.name, pull->target.source_name, pull->target.id.partition,
                        gap.to.end, gap.from.end});
   }
+  if (is_listed && note != pull->intended()) note.skip(gap);
   pull->want(std::move(note));
   if (!owes) pull->advance(gap.to);
   co_return PullError();

@@ -9,9 +9,10 @@ namespace {
 
 // False when the report has no news.
 bool take_checkpoint(Checkpoint& known, const PullReport& pull) {
-  const Checkpoint told = pull.checkpoint.empty()
-                              ? Checkpoint{.rejoins = known.rejoins, .last = {.end = pull.position}}
-                              : Checkpoint::from(pull.checkpoint);
+  Checkpoint told = pull.checkpoint.empty()
+                        ? Checkpoint{.rejoins = known.rejoins, .last = {.end = pull.position}}
+                        : Checkpoint::from(pull.checkpoint);
+  told.complete_at = std::max(told.complete_at, known.complete_at);
   const auto order =
       std::tie(told.rejoins, told.last.end) <=> std::tie(known.rejoins, known.last.end);
   if (order < 0 || told == known || (order == 0 && pull.checkpoint.empty())) return false;
@@ -44,7 +45,7 @@ Checkpoint resume_from(const Checkpoint& stored, const CopyNote& note, base::Off
 }
 
 Offsets advance_checkpoints(Change& change, const Reports& reports, const LocalTopic& topic,
-                            const Peer& peer) {
+                            const Peer& peer, base::Timestamp now) {
   std::vector<Checkpoint> all = checkpoints_of(topic, peer);
   Offsets offsets;
   for (std::size_t first = 0; first < all.size(); first += kCheckpointsInSetting) {
@@ -61,11 +62,24 @@ Offsets advance_checkpoints(Change& change, const Reports& reports, const LocalT
       } else if (pull != nullptr && pull->source_id == peer.topic_id) {
         moved = take_checkpoint(all[i], *pull) || moved;
       }
+      if (all[i].complete_at == base::Timestamp(0)) {
+        all[i].complete_at = now;
+        moved = true;
+      }
       offsets.push_back(all[i].last.end);
     }
     if (moved) write_checkpoints(change, topic.settings(), peer, all, first);
   }
   return offsets;
+}
+
+base::Timestamp coarse_time(base::Timestamp time, std::int64_t retention_ms) {
+  constexpr std::int64_t kStepMsMax = 3'600'000;
+  constexpr std::int64_t kStepsInRetention = 16;
+  const std::int64_t step =
+      retention_ms < 0 ? kStepMsMax
+                       : std::clamp<std::int64_t>(retention_ms / kStepsInRetention, 1, kStepMsMax);
+  return base::Timestamp(time.value() / step * step);
 }
 
 }  // namespace moldau::links

@@ -30,8 +30,13 @@ namespace moldau::links {
                                      base::Offset own_end);
 
 // Adds the checkpoints that the partition leaders have reported to `change`, and returns their
-// offsets.
+// offsets. A checkpoint without a time gets `now`: too late a time can only stop the link.
 [[nodiscard]] Offsets advance_checkpoints(Change& change, const Reports& reports,
-                                          const LocalTopic& topic, const Peer& peer);
+                                          const LocalTopic& topic, const Peer& peer,
+                                          base::Timestamp now);
+
+// Rounds `time` down for Checkpoint::complete_at, so that an idle link seldom writes metadata. The
+// error is small beside the topic's retention, which is -1 if it has none.
+[[nodiscard]] base::Timestamp coarse_time(base::Timestamp time, std::int64_t retention_ms);
 
 }  // namespace moldau::links

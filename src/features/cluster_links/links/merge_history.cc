@@ -260,9 +260,9 @@ std::optional<std::string> history_refusal(const Situation& situation, const Lin
                              !source.state.merge.imported.value_or(Positions()).empty();
     if (!source_succeeds && !local_succeeds && !has_imports) return std::nullopt;
     return "One side is a promoted mirror of a merged table. Its writes since the promotion have "
-           "no "
-           "versions, and would lose against older ones. Keep them with moldau topic fork, and "
-           "replace that table with an empty one, which the merge then fills.";
+           "no versions, and would lose against older ones. Save that table with moldau topic "
+           "fork, delete it, and fork the saved one under its name. Once that merges, repeat "
+           "those writes.";
   }
   if (share_forked_records(local, holdings.own(), source, holdings.theirs())) {
     return "A fork may have brought the same records into both topics, and they would arrive a "

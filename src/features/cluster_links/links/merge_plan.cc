@@ -38,8 +38,8 @@ Plan meet_peer(const Situation& situation, const LinkSpec& link, const LocalTopi
   const std::vector<Peer> peers = peers_of(local.settings());
   // The link had another name before. Read from the beginning, the peer's log would bring back
   // values whose tombstones are gone here.
-  if (const auto former = std::ranges::find(peers, source.id, &Peer::topic_id);
-      former != peers.end()) {
+  const auto former = std::ranges::find(peers, source.id, &Peer::topic_id);
+  if (former != peers.end()) {
     peer.checkpoint = former->checkpoint;
     next.merge.peers.erase(former->link);
   } else {
@@ -49,9 +49,13 @@ Plan meet_peer(const Situation& situation, const LinkSpec& link, const LocalTopi
     note_inherited(next, source, peer.checkpoint);
   }
   next.merge.merged = merge_kind_of(source);
-  next.merge.peers[link.name] = std::move(peer);
+  next.merge.peers[link.name] = peer;
   next.merge.settled.clear();
-  return merge_goes_on(local.change_to(next));
+  Change change = local.change_to(next);
+  // It stores the time, for an outage that begins before the first progress is noted.
+  if (former == peers.end())
+    static_cast<void>(advance_checkpoints(change, Reports(), local, peer, situation.now));
+  return merge_goes_on(std::move(change));
 }
 
 // Without its peer the link pulls no more. If the source is promoted, they meet anew by lineage.
@@ -132,7 +136,7 @@ Plan note_progress(const Situation& situation, const LocalTopic& local, const So
   if (situation.now >= last && situation.now - last < kCheckpointPeriodMs) {
     return {.state = wire::link_word::kMerging};
   }
-  peer.checkpoint = advance_checkpoints(change, *situation.reports, local, peer);
+  peer.checkpoint = advance_checkpoints(change, *situation.reports, local, peer, situation.now);
   // Release 0.3.0 has not noted it.
   next.merge.merged = merge_kind_of(source);
   next.merge.peers[peer.link] = peer;

@@ -208,16 +208,20 @@ StoredNote read_note(const config::Values& settings, base::TopicId source_id, st
 }
 
 std::string Checkpoint::text() const {
-  return numbers_text({rejoins, own_end.value(), own_epoch.value()}) + ":" + last.text();
+  return numbers_text({rejoins, own_end.value(), own_epoch.value()}) + ":" + last.text() +
+         (complete_at.value() > 0 ? ":" + numbers_text({complete_at.value()}) : "");
 }
 
 Checkpoint Checkpoint::from(std::string_view text) {
+  constexpr std::size_t kCompleteAt = 3 + kMarkNumbers;
   const std::vector<std::int64_t> numbers = numbers_in(text);
   if (numbers.size() < 3 || numbers[2] > INT32_MAX) return {};
   return {.rejoins = numbers[0],
           .last = BatchFingerprint::from(std::span(numbers).subspan(3)),
           .own_end = base::Offset(numbers[1]),
-          .own_epoch = base::LeaderEpoch(static_cast<std::int32_t>(numbers[2]))};
+          .own_epoch = base::LeaderEpoch(static_cast<std::int32_t>(numbers[2])),
+          .complete_at = base::Timestamp(
+              numbers.size() > kCompleteAt ? std::max<std::int64_t>(numbers[kCompleteAt], 0) : 0)};
 }
 
 std::vector<Checkpoint> read_checkpoints(const config::Values& settings, const Peer& peer,

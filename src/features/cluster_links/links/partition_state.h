@@ -160,6 +160,9 @@ struct Checkpoint {
   // batch that ends there has the leader epoch `own_epoch`.
   base::Offset own_end{0};
   base::LeaderEpoch own_epoch{-1};
+  // About when the link last had all that the peer had; 0 if unknown. It tells a new leader how
+  // long an outage has lasted.
+  base::Timestamp complete_at{0};
 
   [[nodiscard]] std::string text() const;
   [[nodiscard]] static Checkpoint from(std::string_view text);

@@ -87,7 +87,7 @@ class LinkStops : public testing::Test {
         .at(0);
   }
   // Whether partition 0's report has changed a setting.
-  bool hears(const Checkpoint& told) {
+  bool hears(const Checkpoint& told, base::Timestamp now = base::Timestamp(0)) {
     wire::ReportLinksResponse response;
     response.partitions.push_back({.topic_id = id_,
                                    .partition = base::PartitionIndex(0),
@@ -97,7 +97,7 @@ class LinkStops : public testing::Test {
     Reports reports;
     reports.add(std::move(response));
     Change change;
-    peer_.checkpoint = advance_checkpoints(change, reports, local(), peer_);
+    peer_.checkpoint = advance_checkpoints(change, reports, local(), peer_, now);
     store(change);
     return !change.settings.empty();
   }
@@ -382,6 +382,20 @@ TEST_F(LinkStops, ACheckpointGoesBackOnlyForALoss) {
   EXPECT_EQ(after, (Checkpoint{.rejoins = 1, .last = {.end = Offset(10)}}));
   EXPECT_FALSE(hears(after));
   EXPECT_TRUE(hears({.rejoins = 1, .last = {.end = Offset(20)}}));
+}
+
+TEST_F(LinkStops, ACheckpointKnowsWhenItsLinkWasComplete) {
+  using base::Timestamp;
+  make_merged();
+  const auto stored = [&] { return checkpoints_of(local(), peer_).at(0).complete_at; };
+  EXPECT_TRUE(hears({}, Timestamp(100)));
+  EXPECT_FALSE(hears({}, Timestamp(200))) << "a new leader has not been complete yet";
+  EXPECT_TRUE(hears({.last = {.end = Offset(5)}}, Timestamp(300)));
+  EXPECT_EQ(stored(), Timestamp(100));
+  EXPECT_TRUE(hears({.last = {.end = Offset(5)}, .complete_at = Timestamp(350)}, Timestamp(400)));
+  EXPECT_EQ(stored(), Timestamp(350));
+  EXPECT_EQ(coarse_time(Timestamp(1'299), 1'600), Timestamp(1'200));
+  EXPECT_EQ(coarse_time(Timestamp(7'199'999), -1), Timestamp(3'600'000));
 }
 
 TEST(LinkSettlement, APeerTakesBackWhatItHadRead) {

@@ -1,6 +1,7 @@
 // Scans a merged table's log for versions, and judges imports by them.
 #include "links/versions.h"
 
+#include <array>
 #include <optional>
 #include <utility>
 
@@ -131,19 +132,19 @@ std::expected<Judged, std::string> take_all(const Batches& batches, const Import
 // All records of a batch are judged against what was there before it, so a key may come twice.
 class VersionWindow::Choice final : public record::RecordChoice {
  public:
-  Choice(const VersionWindow& window, Version version, base::Offset from)
-      : window_(&window), version_(version), from_(from) {}
+  // Without `past` it looks for no conflicts.
+  Choice(const VersionWindow& window, Version version, base::Offset from, const CompactedPast* past)
+      : window_(&window), version_(version), from_(from), past_(past) {}
 
   bool keep(const record::RecordView& record) override {
     if (!record.key || record.offset < from_) return false;
     const base::Hash128 key = base::sip_hash(window_->secret_, *record.key);
-    const auto known = window_->versions_.find(key);
-    const Version current = known == window_->versions_.end() ? Version() : known->second;
-    if (current < version_) {
+    if (window_->find(key) < version_) {
       won.push_back(key);
       return true;
     }
-    if (current.origin != version_.origin) lost.push_back(record.offset);
+    if (past_ != nullptr && window_->is_conflict(key, version_, *past_))
+      lost.push_back(record.offset);
     return false;
   }
 
@@ -154,7 +155,39 @@ class VersionWindow::Choice final : public record::RecordChoice {
   const VersionWindow* window_;
   Version version_;
   base::Offset from_;
+  const CompactedPast* past_;
 };
+
+Version VersionWindow::find(const base::Hash128& key) const {
+  const auto known = versions_.find(key);
+  return known == versions_.end() ? Version() : known->second;
+}
+
+base::Hash128 VersionWindow::place_of(const base::Hash128& key, const Version& version) const {
+  const std::int64_t end = version.origin == own_origin_ ? 0 : version.end.value();
+  const std::array<std::uint64_t, 4> parts = {key.low, key.high,
+                                              static_cast<std::uint64_t>(version.origin.value()),
+                                              static_cast<std::uint64_t>(end)};
+  return base::sip_hash(secret_, std::as_bytes(std::span(parts)));
+}
+
+void VersionWindow::overwrite(const base::Hash128& key, const Version& version) {
+  if (narrowed_ && !versions_.contains(key)) return;
+  const Version former = std::exchange(versions_[key], version);
+  if (!keeps_history_ || former == Version()) return;
+  const base::Hash128 place = place_of(key, former);
+  if (!narrowed_ || versions_.contains(place)) versions_[place] = former;
+}
+
+bool VersionWindow::is_conflict(const base::Hash128& key, const Version& loser,
+                                const CompactedPast& past) const {
+  const Version current = find(key);
+  if (current == loser || find(place_of(key, loser)) == loser) return false;
+  const Version own =
+      current.origin == own_origin_ ? current : find(place_of(key, {.origin = own_origin_}));
+  if (own < loser) return current.origin != loser.origin && loser.time > past.until;
+  return loser.end > past.peer_end || own.end <= past.imported_at;
+}
 
 template <class Visit>
 std::expected<void, std::string> VersionWindow::for_each_key(const record::BatchView& batch,
@@ -182,12 +215,21 @@ void VersionWindow::forget() {
   versions_ = decltype(versions_)();
 }
 
-std::expected<void, std::string> VersionWindow::narrow_to(const Batches& imports) {
+void VersionWindow::keep_history() {
+  if (!std::exchange(keeps_history_, true)) forget();
+}
+
+std::expected<void, std::string> VersionWindow::narrow_to(const Batches& imports,
+                                                          base::ProducerId peer_origin) {
   decltype(versions_) wanted;
+  const auto keep = [&](const base::Hash128& place) { wanted[place] = find(place); };
   for (const record::BatchView& batch : imports) {
+    const Version version = version_of(batch.header(), peer_origin);
     TRY(for_each_key(batch, [&](const base::Hash128& key) {
-      const auto known = versions_.find(key);
-      wanted[key] = known == versions_.end() ? Version() : known->second;
+      keep(key);
+      if (!keeps_history_) return;
+      keep(place_of(key, version));
+      keep(place_of(key, {.origin = own_origin_}));
     }));
   }
   versions_ = std::move(wanted);
@@ -197,32 +239,31 @@ std::expected<void, std::string> VersionWindow::narrow_to(const Batches& imports
 
 std::expected<void, std::string> VersionWindow::scan(const Batches& batches, base::Offset upto,
                                                      base::ProducerId own_origin) {
+  own_origin_ = own_origin;
   for (const record::BatchView& batch : batches) {
     const Version version = version_of(batch.header(), own_origin);
-    TRY(for_each_key(batch, [&](const base::Hash128& key) {
-      if (!narrowed_ || versions_.contains(key)) versions_[key] = version;
-    }));
+    TRY(for_each_key(batch, [&](const base::Hash128& key) { overwrite(key, version); }));
   }
   scanned_to_ = upto;
   return {};
 }
 
 std::expected<Judged, std::string> VersionWindow::judge(const Batches& imports,
-                                                        const ImportParameters& terms) {
+                                                        const ImportParameters& terms,
+                                                        const CompactedPast& past) {
   Judged judged;
   LoserBatches losers(terms, contexts_);
   for (const record::BatchView& batch : imports) {
     const Version version = version_of(batch.header(), terms.peer_origin);
     const bool always_wins =
         base::planted(base::PlantedBug::kLastArrivalWins) && version.origin == terms.peer_origin;
-    Choice choice(*this, always_wins ? Version{.time = base::Timestamp(INT64_MAX)} : version,
-                  terms.from);
-    TRY(add_chosen(batch, choice, terms, scanned_to_, judged, contexts_));
-    for (const base::Hash128& key : choice.won) versions_[key] = version;
     // What the peer only passes on comes from its own region too, and is judged there.
-    if (terms.keeps_losers && version.origin == terms.peer_origin && !choice.lost.empty()) {
-      TRY(losers.add(batch, choice.lost));
-    }
+    const bool keeps_losers = terms.keeps_losers && version.origin == terms.peer_origin;
+    Choice choice(*this, always_wins ? Version{.time = base::Timestamp(INT64_MAX)} : version,
+                  terms.from, keeps_losers ? &past : nullptr);
+    TRY(add_chosen(batch, choice, terms, scanned_to_, judged, contexts_));
+    for (const base::Hash128& key : choice.won) overwrite(key, version);
+    if (!choice.lost.empty()) TRY(losers.add(batch, choice.lost));
   }
   judged.losers = losers.finish();
   return judged;

@@ -8,6 +8,9 @@
 // therefore needs no index of the whole topic. It holds the keys from the first such record on,
 // which are those written while the import was on its way. The code does no I/O, and each object
 // has one owner at a time.
+//
+// An import that loses is a conflict only if a later write was made without knowing of it. It is
+// none if the log has had it before, by way of a third region or before a restart.
 #pragma once
 
 #include <compare>
@@ -54,6 +57,17 @@ struct ImportParameters {
   std::string peer_cluster_id;
 };
 
+// What compaction may have removed of the evidence that a losing write was known.
+struct CompactedPast {
+  // A write up to this time may have been overwritten in another region, and never have come here.
+  // Only the region whose own write has beaten it can call it a conflict.
+  base::Timestamp until{-1};
+  // The compacted part of the log had the peer's batch that ends at `peer_end` there, at the local
+  // offset `imported_at`. So later local writes knew of the peer's writes up to that batch.
+  base::Offset peer_end{-1};
+  base::Offset imported_at{-1};
+};
+
 struct Judged {
   // The batches to append to the local log.
   std::vector<record::StoredBatch> winners;
@@ -84,9 +98,13 @@ class VersionWindow {
   // offset `first`, and no record before it may have such a timestamp.
   void begin(base::Timestamp time, base::Offset first);
   void forget();
+  // From now on the window also holds the versions that were overwritten, which
+  // ImportParameters::keeps_losers needs. They count in size(). The first call forgets the window.
+  void keep_history();
   // Restricts the window to the keys in `imports`, after which it can judge only those batches.
   // That bounds its memory when very many keys were written in the meantime.
-  [[nodiscard]] std::expected<void, std::string> narrow_to(const Batches& imports);
+  [[nodiscard]] std::expected<void, std::string> narrow_to(const Batches& imports,
+                                                           base::ProducerId peer_origin);
   [[nodiscard]] bool narrowed() const { return narrowed_; }
 
   // Adds the keys of `batches`, which are the local log's committed batches from scanned_to() up to
@@ -96,7 +114,8 @@ class VersionWindow {
   // Decides which records of `imports` win. The window must have scanned to the log end offset. It
   // assumes that the winners are then appended; if they are not, the caller must call forget().
   [[nodiscard]] std::expected<Judged, std::string> judge(const Batches& imports,
-                                                         const ImportParameters& terms);
+                                                         const ImportParameters& terms,
+                                                         const CompactedPast& past = {});
 
  private:
   class Choice;
@@ -107,10 +126,18 @@ class VersionWindow {
   template <class Visit>
   [[nodiscard]] std::expected<void, std::string> for_each_key(const record::BatchView& batch,
                                                               Visit visit);
+  [[nodiscard]] Version find(const base::Hash128& key) const;
+  // Where `versions_` has a key's overwritten version. All local writes of a key share one place.
+  [[nodiscard]] base::Hash128 place_of(const base::Hash128& key, const Version& version) const;
+  void overwrite(const base::Hash128& key, const Version& version);
+  [[nodiscard]] bool is_conflict(const base::Hash128& key, const Version& loser,
+                                 const CompactedPast& past) const;
 
   base::SipKey secret_;
   bool valid_ = false;
   bool narrowed_ = false;
+  bool keeps_history_ = false;
+  base::ProducerId own_origin_{-1};
   base::Timestamp from_{0};
   base::Offset scanned_to_{0};
   boost::unordered_flat_map<base::Hash128, Version, LowBits> versions_;

@@ -61,12 +61,16 @@ struct TableReplica {
   }
 
   // All of the peer's log, so most of it for a second time. Yields the writes that have lost.
-  Contents import_from(const TableReplica& peer, bool narrowed = false) {
+  Contents import_from(const TableReplica& peer, bool narrowed = false,
+                       const CompactedPast& past = {}) {
     VersionWindow window({});
+    window.keep_history();
     window.begin(base::Timestamp(0), base::Offset(0));
-    EXPECT_TRUE(!narrowed || window.narrow_to(peer.log));
+    EXPECT_TRUE(window.scan({}, base::Offset(0), origin));
+    EXPECT_TRUE(!narrowed || window.narrow_to(peer.log, peer.origin));
     EXPECT_TRUE(window.scan(log, end(), origin));
-    const auto judged = window.judge(peer.log, {.peer_origin = peer.origin, .keeps_losers = true});
+    const auto judged = window.judge(
+        peer.log, {.peer_origin = peer.origin, .offset = end(), .keeps_losers = true}, past);
     for (const record::StoredBatch& winner : judged->winners) log.push_back(viewed(winner));
     Batches losers;
     for (const record::StoredBatch& loser : judged->losers) losers.push_back(viewed(loser));
@@ -90,6 +94,58 @@ TEST(LinkVersions, TheLaterWriteWinsKeyByKeyAndNothingComesBack) {
   EXPECT_EQ(us.log.size(), 2U);
   EXPECT_TRUE(us.log.back().check_crc());
 }
+
+class LinkConflicts : public ::testing::TestWithParam<bool> {
+ protected:
+  Contents conflicts_in_asia(const CompactedPast& past = {}) {
+    return asia_.import_from(eu_, GetParam(), past);
+  }
+
+  TableReplica eu_{origin_id("eu", {})};
+  TableReplica us_{origin_id("us", {})};
+  TableReplica asia_{origin_id("asia", {})};
+};
+
+TEST_P(LinkConflicts, AWriteThatHasComeByAnotherWayIsNone) {
+  eu_.write("ab", "eu", 100);
+  eu_.write("ab", "eu again", 110);
+  us_.import_from(eu_);
+  us_.write("a", "us", 200);
+  asia_.import_from(us_);
+  asia_.write("ab", "asia", 300);
+  EXPECT_EQ(conflicts_in_asia(), Contents());
+}
+
+TEST_P(LinkConflicts, ALaterWriteOfTheLosersRegionHidesNone) {
+  eu_.write("a", "eu", 100);
+  asia_.write("a", "asia", 200);
+  eu_.import_from(asia_);
+  eu_.write("ab", "eu again", 300);
+  us_.import_from(eu_);
+  asia_.import_from(us_);
+  EXPECT_EQ(conflicts_in_asia(), (Contents{{"a", "eu"}}));
+}
+
+TEST_P(LinkConflicts, AfterCompactionOnlyTheWinnersRegionJudges) {
+  eu_.write("ab", "eu", 100);
+  us_.write("a", "us", 200);
+  asia_.write("b", "asia", 200);
+  asia_.import_from(us_);
+  EXPECT_EQ(conflicts_in_asia(), (Contents{{"a", "eu"}, {"b", "eu"}}));
+  EXPECT_EQ(conflicts_in_asia({.until = base::Timestamp(300)}), (Contents{{"b", "eu"}}));
+}
+
+TEST_P(LinkConflicts, AnImportThatWasCompactedCountsIfItCameBeforeTheLocalWrite) {
+  eu_.write("a", "eu", 100);
+  asia_.import_from(eu_);
+  asia_.write("a", "asia", 200);
+  asia_.log.erase(asia_.log.begin());
+  const base::Offset end = eu_.end();
+  EXPECT_EQ(conflicts_in_asia({.peer_end = end, .imported_at = base::Offset(0)}), Contents());
+  EXPECT_EQ(conflicts_in_asia({.peer_end = end, .imported_at = base::Offset(2)}).size(), 1U);
+}
+
+INSTANTIATE_TEST_SUITE_P(WholeAndNarrowed, LinkConflicts, ::testing::Bool());
 
 TEST(LinkVersions, TablesConvergeInAnyOrderOfImports) {
   base::Rng rng(1);

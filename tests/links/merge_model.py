@@ -1,0 +1,87 @@
+"""What the regions of a merge must have, by the writes that they took and the logs they showed."""
+
+import collections
+import dataclasses
+import time
+
+from harness import expect
+
+PARTITIONS = 2
+
+
+@dataclasses.dataclass
+class Write:
+    number: int  # counts all writes of a run, and travels in a header
+    region: str
+    key: str
+    partition: int
+    value: str | None
+    began: float
+    # In a table, the number of the key's last record in the region's log before the write.
+    knew: int = -1
+
+
+def number_of(record):
+    return int(record["headers"][0]["value"])
+
+
+class TopicModel:
+    def __init__(self, name, retention=None):
+        self.name, self.retention = name, retention
+        self.writes = {}
+        # By region: the number of each record that its log has ever shown, by partition and offset.
+        self.logs = collections.defaultdict(dict)
+        self.trimmed = collections.Counter()  # the log start offset, by region and partition
+
+    def look(self, region):
+        records = region.records(self.name)
+        for each in records:
+            self.logs[region.name][each["partition"], each["offset"]] = number_of(each)
+        return records
+
+    def log_of(self, region):
+        return [self.writes[number] for _, number in sorted(self.logs[region].items())]
+
+    def written_in(self, region, span):
+        """The numbers of the region's own records in a range that `link describe` shows."""
+        return {number for (partition, offset), number in self.logs[region].items()
+                if partition == span["partition"] and self.writes[number].region == region
+                and span["first_offset"] <= offset <= span["last_offset"]}
+
+    def check_union(self, region, skipped):
+        """Call it after a look at a region that has caught up. `skipped`: numbers of records."""
+        last = collections.Counter()
+        for write in self.log_of(region):
+            place = write.region, write.partition
+            expect(last[place] < write.number, f"{self.name} in {region} repeats or moves {write}")
+            last[place] = write.number
+        excused = skipped | set(self.logs[region].values())
+        for write in self.writes.values():
+            has_expired = self.retention and write.began + self.retention < time.time()
+            expect(has_expired or write.number in excused,
+                   f"{self.name} in {region} lacks {write}, and its link does not say so")
+
+    def table(self):
+        """All regions have one clock, and the writes come one after another."""
+        newest = {write.key: write.value for write in self.writes.values()}
+        return {key: value for key, value in newest.items() if value is not None}
+
+    def overwritten_unseen(self, regions):
+        """The conflicts of a table that compaction has not touched: the writes that a region's own
+        write has passed over."""
+        found = set()
+        for region in regions:
+            before = collections.Counter()
+            for write in self.log_of(region):
+                if write.region == region:
+                    found |= {each.number for each in self.writes.values() if each.key == write.key
+                              and before[write.key] < each.number < write.number}
+                before[write.key] = write.number
+        return found
+
+    def may_be_kept(self, number, region):
+        """In a table that is being compacted. A region that has overwritten the key itself may have
+        lost the evidence that it knew of the write."""
+        key = self.writes[number].key
+        return any(each.knew < number or each.region == region for each in self.writes.values()
+                   if each.key == key and each.number > number)

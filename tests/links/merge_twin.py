@@ -1,0 +1,261 @@
+"""Three regions merge four topics through random outages and deletions, and are held against a
+model of regions that had none (merge_model.py). A seed repeats the steps, but not their timing."""
+
+import collections
+import contextlib
+import itertools
+import json
+import random
+import time
+
+from harness import expect
+from merge_model import PARTITIONS, TopicModel, Write, number_of
+from regions import Region, merge_all, wait_until_merged
+
+RETENTION_SECONDS = 4
+UNIONS = {"chat": [], "moves": [f"retention.ms={RETENTION_SECONDS * 1000}", "segment.ms=500"]}
+# Only `board` is ever compacted.
+TABLES = {"scores": ["cleanup.policy=compact"],
+          "board": ["cleanup.policy=compact", "segment.ms=200", "min.cleanable.dirty.ratio=0",
+                    "delete.retention.ms=100"]}
+TOPICS = UNIONS | TABLES
+EAGER = {"log.retention.check.interval.ms": 300, "log.initial.task.delay.ms": 0,
+         "log.cleaner.backoff.ms": 300, "moldau.cores": 1}
+KEYS = 12
+STEPS = {"write": 12, "pause": 4, "resume": 2, "stop": 2, "start": 3, "outage": 2, "restart": 2,
+         "trim": 2, "verify": 2, "settle": 1, "create_again": 1}
+
+
+class Twin:
+    def __init__(self, rng, regions, journal):
+        self.rng, self.regions, self.journal = rng, regions, journal
+        self.pairs = list(itertools.permutations(regions, 2))
+        self.keeps_conflicts = rng.random() < 0.75
+        self.numbers = itertools.count(1)
+        self.models, self.down, self.paused = {}, [], []
+        self.counts = collections.Counter()
+
+    def say(self, *words):
+        print(f"{time.time():.3f}", *words, file=self.journal, flush=True)
+
+    def up(self):
+        return [region for region in self.regions if region not in self.down]
+
+    def run(self, steps):
+        for topic in TOPICS:
+            self.create(topic)
+        merge_all(self.regions, "|".join(TOPICS), *["--conflicts"] * self.keeps_conflicts)
+        wait_until_merged(self.regions, *TOPICS)
+        for step in self.rng.choices(list(STEPS), list(STEPS.values()), k=steps):
+            self.say(step)
+            getattr(self, step)()
+        self.settle()
+
+    def create(self, topic):
+        self.models[topic] = TopicModel(topic, RETENTION_SECONDS if topic == "moves" else None)
+        for region in self.regions:
+            region.create_topic(topic, PARTITIONS, *(f"--config={each}" for each in TOPICS[topic]))
+
+    def produce(self, region, topic, keys, deletes=()):
+        model, lines = self.models[topic], []
+        knew = {each["key"]: number_of(each) for each in model.look(region)} if (
+            topic == "board") else {}
+        for key in keys:
+            number = next(self.numbers)
+            write = model.writes[number] = Write(
+                number, region.name, f"k{key}", key % PARTITIONS,
+                None if key in deletes else str(number), time.time(), knew.get(f"k{key}", -1))
+            self.say(" ", topic, write)
+            lines.append(json.dumps({
+                "key": write.key, "value": write.value, "partition": write.partition,
+                "headers": [{"name": "number", "value": str(number)}]}))
+        region.write(topic, lines, "--json-lines")
+        if topic == "moves":
+            model.look(region)
+
+    def write(self):
+        region = self.rng.choice(self.up())
+        for topic in TOPICS:
+            keys = self.rng.sample(range(KEYS), self.rng.randint(1, 5))
+            deletes = [key for key in keys if topic in TABLES and self.rng.random() < 0.2]
+            self.produce(region, topic, keys, deletes)
+
+    def pause(self):
+        here, there = pair = self.rng.choice(self.pairs)
+        if here not in self.down and pair not in self.paused:
+            self.say(" ", here.name, "from", there.name)
+            here.run("link", "pause", there.name)
+            self.paused.append(pair)
+
+    def resume(self):
+        for here, there in [pair for pair in self.paused if pair[0] not in self.down][:1]:
+            self.say(" ", here.name, "from", there.name)
+            here.run("link", "resume", there.name)
+            self.paused.remove((here, there))
+
+    def halt(self, region):
+        """Several nodes stop only by a kill: the last ones would wait for their quorum."""
+        kills = self.rng.random() < 0.5 or len(region.nodes) > 1
+        self.say(" ", "kill" if kills else "stop", region.name)
+        for node in region:
+            (node.kill if kills else node.stop)()
+        self.down.append(region)
+
+    def stop(self):
+        if len(self.up()) > 1:
+            self.halt(self.rng.choice(self.up()))
+
+    def start(self):
+        if self.down:
+            region = self.down.pop(0)
+            self.say(" ", "start", region.name)
+            region.start()
+            region.wait_for_full_isr(*TOPICS)
+
+    def restart(self):
+        """Of one node, which in a region of three moves leaders."""
+        region = self.rng.choice(self.up())
+        node = self.rng.choice(list(region))
+        self.say(" ", region.name, node.id)
+        node.stop()
+        region.start()
+        region.wait_for_full_isr(*TOPICS)
+
+    def outage(self):
+        """It lasts until the writes that were missed have expired."""
+        if not self.down:
+            self.stop()
+        for _ in range(3):
+            self.write()
+        newest = max(self.models["moves"].writes)
+        for region in self.up():
+            def have_expired(region=region):
+                self.produce(region, "moves", range(PARTITIONS))
+                return min(map(number_of, region.records("moves")), default=newest + 1) > newest
+            region.wait("the records expire", have_expired)
+        self.start()
+
+    def trim(self):
+        region, topic = self.rng.choice(self.up()), self.rng.choice(list(UNIONS))
+        partition, share = self.rng.randrange(PARTITIONS), self.rng.choice([0.5, 1])
+        model = self.models[topic]
+        offsets = [each["offset"] for each in model.look(region) if each["partition"] == partition]
+        if offsets:
+            start = model.trimmed[region.name, partition] = offsets[
+                int((len(offsets) - 1) * share)] + 1
+            self.say(" ", region.name, topic, partition, "before", start)
+            region.run("topic", "trim", topic, "-p", partition, "--before", start, "--execute")
+
+    def create_again(self):
+        """As the manual says: in no region before it is gone in all."""
+        self.settle()
+        topic = self.rng.choice(list(TOPICS))
+        self.say(" ", topic)
+        for region in self.regions:
+            region.run("topic", "delete", topic)
+        self.create(topic)
+        wait_until_merged(self.regions, topic)
+
+    def has_caught_up(self, here, there):
+        """Skips the gaps that a link may stop at."""
+        topics = {each["name"]: each for each in here.link(there.name)["topics"]}
+        for topic, model in self.models.items():
+            for stop in topics[topic]["stops"]:
+                self.say(" ", here.name, "from", there.name, topic, stop)
+                if topic in UNIONS:
+                    model.look(there)
+                own = model.written_in(there.name, stop)
+                is_trim = model.trimmed[there.name, stop["partition"]] > stop["first_offset"]
+                # A link cannot see that a deleted range had only the source's copies.
+                expect(stop["kind"] == "gap" and (is_trim or not own),
+                       f"{topic} in {here.name} has stopped without need: {stop} of {there.name}")
+                cause = "trimmed" if is_trim else "expired"
+                self.counts[f"stops at {cause} {'records' if own else 'copies'}"] += 1
+            if topics[topic]["stops"]:
+                here.run("link", "resume", there.name, "--skip-gap", "--topic", topic, status=None)
+        return all((topics[topic]["state"], topics[topic]["lag_records"]) == ("merging", 0)
+                   for topic in TOPICS)
+
+    def skipped_by(self, here, topic):
+        return {number for there in self.regions if there is not here
+                for each in here.link(there.name)["topics"] if each["name"] == topic
+                for span in each["skipped"]
+                for number in self.models[topic].written_in(there.name, span)}
+
+    def settle(self):
+        while self.down:
+            self.start()
+        while self.paused:
+            self.resume()
+        # What a region imports late, the others have to read too.
+        for _ in range(2):
+            for here, there in self.pairs:
+                here.wait(f"{here.name} has all from {there.name}",
+                          lambda here=here, there=there: self.has_caught_up(here, there))
+        for topic, model in self.models.items():
+            for region in self.regions:
+                model.look(region)
+            for region in self.regions:
+                if topic in UNIONS:
+                    model.check_union(region.name, self.skipped_by(region, topic))
+                else:
+                    expect(region.table(topic) == model.table(),
+                           f"{topic} in {region.name}: {region.table(topic)} for {model.table()}")
+        if self.keeps_conflicts:
+            self.check_conflicts()
+        for here, there in self.pairs:
+            self.check_verdicts(here, there, ("equal", "different"))
+
+    def check_conflicts(self):
+        def kept(topic):
+            return {(number, region.name) for region in self.regions
+                    for number in map(number_of, region.records(f"{topic}.conflicts"))
+                    if number in self.models[topic].writes}
+
+        true = self.models["scores"].overwritten_unseen([each.name for each in self.regions])
+        numbers = {number for number, _ in kept("scores")}
+        expect(numbers == true, f"scores: kept as conflicts without being any {numbers - true}, "
+               f"conflicts that are not kept {true - numbers}")
+        false = [each for each in kept("board") if not self.models["board"].may_be_kept(*each)]
+        expect(not false, f"board: kept as conflicts without being any {false}")
+        self.counts["conflicts"] = max(len(true), self.counts["conflicts"])
+
+    def verify(self):
+        here, there = self.rng.choice(self.pairs)
+        if here not in self.down and there not in self.down:
+            self.check_verdicts(here, there)
+
+    def check_verdicts(self, here, there, results=None):
+        """A difference has to be true, and to come from a skipped gap or a region that is down."""
+        told = json.loads(here.run("link", "verify", there.name, "--json", status=None).stdout)
+        for each in told["topics"]:
+            topic, said = each["name"], f"verify of {there.name} in {here.name}: {each}"
+            expect(not results or each["result"] in results, said)
+            self.counts[f"verdicts {each['result']}"] += 1
+            if each["result"] != "different":
+                continue
+            expect(topic in UNIONS, said)
+            model = self.models[topic]
+            for missing in each["missing"]:
+                lacks, has = (here, there) if missing["missing_at"] == "here" else (there, here)
+                model.look(has)
+                number = model.logs[has.name].get((missing["partition"], missing["first_offset"]))
+                if number is None and model.retention:
+                    continue
+                (origin,) = [one for one in self.regions if one.name == model.writes[number].region]
+                expect(missing["origin"] == origin.id, said)
+                if results:
+                    expect(number in self.skipped_by(lacks, topic), said)
+
+
+def search(folder, seed, steps=30):
+    """Returns counts of what it has met. `steps.log` has the steps."""
+    rng = random.Random(seed)
+    folder.mkdir(exist_ok=True)
+    sizes = {"eu": 1, "us": 1, "asia": 3 if rng.random() < 0.25 else 1}
+    with contextlib.ExitStack() as stack:
+        regions = [stack.enter_context(Region(folder, name, nodes, EAGER))
+                   for name, nodes in sizes.items()]
+        twin = Twin(rng, regions, stack.enter_context((folder / "steps.log").open("w")))
+        twin.run(steps)
+    return dict(twin.counts)
