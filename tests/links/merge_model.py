@@ -34,7 +34,8 @@ class TopicModel:
         self.trimmed = collections.Counter()  # the log start offset, by region and partition
 
     def look(self, region):
-        records = region.records(self.name)
+        # A read fails if retention overtakes it.
+        (records,) = region.wait(f"a read of {self.name}", lambda: [region.records(self.name)])
         for each in records:
             self.logs[region.name][each["partition"], each["offset"]] = number_of(each)
         return records

@@ -22,8 +22,8 @@ TOPICS = UNIONS | TABLES
 EAGER = {"log.retention.check.interval.ms": 300, "log.initial.task.delay.ms": 0,
          "log.cleaner.backoff.ms": 300, "moldau.cores": 1}
 KEYS = 12
-STEPS = {"write": 12, "pause": 4, "resume": 2, "stop": 2, "start": 3, "outage": 2, "restart": 2,
-         "trim": 2, "verify": 2, "settle": 1, "create_again": 1}
+STEPS = {"write": 20, "pause": 6, "isolate": 6, "resume": 8, "stop": 4, "start": 6, "outage": 4,
+         "blackout": 1, "restart": 4, "trim": 4, "verify": 4, "settle": 2, "create_again": 1}
 
 
 class Twin:
@@ -80,25 +80,35 @@ class Twin:
             deletes = [key for key in keys if topic in TABLES and self.rng.random() < 0.2]
             self.produce(region, topic, keys, deletes)
 
-    def pause(self):
-        here, there = pair = self.rng.choice(self.pairs)
+    def pause(self, pair=None):
+        here, there = pair = pair or self.rng.choice(self.pairs)
         if here not in self.down and pair not in self.paused:
             self.say(" ", here.name, "from", there.name)
             here.run("link", "pause", there.name)
             self.paused.append(pair)
 
+    def isolate(self):
+        """A region reads no other, or none reads it, so that writes do not know of each other."""
+        region, place = self.rng.choice(self.regions), self.rng.randrange(2)
+        for pair in self.pairs:
+            if pair[place] is region:
+                self.pause(pair)
+        for _ in range(3):
+            self.write()
+
     def resume(self):
-        for here, there in [pair for pair in self.paused if pair[0] not in self.down][:1]:
+        if pairs := [pair for pair in self.paused if pair[0] not in self.down]:
+            here, there = self.rng.choice(pairs)
             self.say(" ", here.name, "from", there.name)
             here.run("link", "resume", there.name)
             self.paused.remove((here, there))
 
     def halt(self, region):
-        """Several nodes stop only by a kill: the last ones would wait for their quorum."""
-        kills = self.rng.random() < 0.5 or len(region.nodes) > 1
-        self.say(" ", "kill" if kills else "stop", region.name)
+        """Several nodes get no SIGTERM: the last ones would wait for their quorum."""
+        how = self.rng.choice(["kill", "pause", "kill" if len(region.nodes) > 1 else "stop"])
+        self.say(" ", how, region.name)
         for node in region:
-            (node.kill if kills else node.stop)()
+            getattr(node, how)()
         self.down.append(region)
 
     def stop(self):
@@ -109,6 +119,9 @@ class Twin:
         if self.down:
             region = self.down.pop(0)
             self.say(" ", "start", region.name)
+            for node in region:
+                if node.is_paused:
+                    node.resume()
             region.start()
             region.wait_for_full_isr(*TOPICS)
 
@@ -127,12 +140,22 @@ class Twin:
             self.stop()
         for _ in range(3):
             self.write()
-        newest = max(self.models["moves"].writes)
+        moves = self.models["moves"]
+        newest = max(moves.writes)
         for region in self.up():
             def have_expired(region=region):
                 self.produce(region, "moves", range(PARTITIONS))
-                return min(map(number_of, region.records("moves")), default=newest + 1) > newest
+                return min(map(number_of, moves.look(region)), default=newest + 1) > newest
             region.wait("the records expire", have_expired)
+        self.start()
+
+    def blackout(self):
+        """All regions are down for longer than the retention."""
+        self.write()
+        for region in self.up():
+            self.halt(region)
+        time.sleep(RETENTION_SECONDS)
+        self.rng.shuffle(self.down)
         self.start()
 
     def trim(self):

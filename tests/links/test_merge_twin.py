@@ -8,12 +8,12 @@ from merge_twin import search
 
 @guards("links")
 def test_merges_outlive_random_outages(folder):
-    search(folder, 1)
+    search(folder, 4)
 
 
 @guards("links")
 def test_merges_outlive_other_random_outages(folder):
-    search(folder, 2)
+    search(folder, 7)
 
 
 @thorough

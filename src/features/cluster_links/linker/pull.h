@@ -298,6 +298,8 @@ struct Pull {
   std::optional<links::CopyNote> sent;
   // When the partition last had all records of its source; 0 if not yet.
   base::Timestamp complete_at{0};
+  // When the last fetch was sent. If either node stalls, its response is no newer than that.
+  base::Timestamp asked_at{0};
   // The offset at which a merge would have resumed unverified (see presumes()), before it moved
   // back to a batch that both logs share; otherwise 0. The local log may already have any source
   // batch below this offset.

@@ -259,7 +259,7 @@ rt::Task<> Puller::take(PullRef pull, FetchedData data) {
   pull->stopped = false;
   if (pull->cursor >= pull->source_end) {
     pull->caught_up_at = pull->heard_at;
-    pull->complete_at = loop_->wall_now();
+    pull->complete_at = pull->asked_at;
     tell_waiting_consumers(context_.replicas->partitions().find_awake(pull->target.id),
                            pull->heard_at);
   }

@@ -127,6 +127,8 @@ rt::Task<> Puller::fetch(base::BrokerId leader, std::vector<PullRef> pulls) {
     (*channel)->read_in_turn(turn);
   }
   const base::Instant asked = loop_->now();
+  const base::Timestamp asked_at = loop_->wall_now();
+  for (const PullRef& pull : pulls) pull->asked_at = asked_at;
   auto response = co_await (*channel)->call<wire::FetchResponse>(std::move(request), version);
   if (!response) {
     session.state.lose();
