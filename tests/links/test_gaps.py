@@ -292,3 +292,25 @@ def test_a_merge_passes_what_has_expired_in_an_outage_and_no_more(folder):
         us.wait_for_no_lag("eu", "moves")
         told = us.wait_for_state("eu", "moves", "merging")
         expect(ranges(told["skipped"]) == [(0, "gap", 0, 4)], "only the outage speaks for expiry")
+
+
+@guards("link-source")
+def test_a_merge_passes_what_the_size_limit_has_removed_among_the_records_of_others(folder):
+    with (Region(folder, "eu", settings=OFTEN) as eu, Region(folder, "us") as us,
+          Region(folder, "asia", settings=SELDOM) as asia):
+        regions, topics = (eu, us, asia), ("mixed", "only-copies")
+        for region in regions:
+            for topic in topics:
+                region.create_topic(topic, 1, "-c", "retention.bytes=3000", "-c", "segment.ms=1")
+        merge_all(regions, ".*")
+        wait_until_merged(regions, *topics)
+        us[1].stop()
+        large = random.Random(1).randbytes(500).hex()
+        for topic in topics:
+            def has_lost_its_start(topic=topic):
+                for region in (eu if topic == "mixed" else asia, asia):
+                    region.write(topic, [large])
+                return earliest(eu, topic) > 0
+            eu.wait("the limit removes records", has_lost_its_start)
+        us.start()
+        us.wait_for_no_lag("eu", *topics)

@@ -41,11 +41,9 @@ def test_verify_names_what_a_lost_region_has_left_in_only_one_other(folder):
             return missing
 
         asia[1].kill()
-        us.run("link", "resume", "asia")
-        for region in (eu, us):
-            region.wait("the link has a problem",
-                        lambda region=region: region.link("asia")["topics"][0]["problem"])
+        us.wait("the paused link has a problem", lambda: us.link("asia")["problem"])
         names_asia(us, "eu", "here")
+        eu.wait("the link has a problem", lambda: eu.link("asia")["topics"][0]["problem"])
         names_asia(eu, "us", "source")
         us.run("link", "delete", "asia")
         said = us.run("link", "verify", "eu", status=1).stdout

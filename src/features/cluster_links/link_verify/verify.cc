@@ -17,8 +17,13 @@ namespace {
 
 using client::ClientResult;
 using LinkedTopic = wire::DescribeLinksResponse::Topic;
-// The links of this cluster that have a topic, each with its state there.
-using TopicInLinks = std::map<std::string, const LinkedTopic*>;
+struct TopicInLink {
+  const LinkedTopic* topic = nullptr;
+  // It is paused, and has a problem besides. Only the link shows that its source is gone then.
+  bool cannot_resume = false;
+};
+// The links of this cluster that have a topic, by their names.
+using TopicInLinks = std::map<std::string, TopicInLink>;
 
 // A table is read until its end stands still, since compaction may have taken a key's record for
 // the sake of one beyond the first end. Compaction does not come this close to a moving end.
@@ -31,8 +36,9 @@ constexpr base::Offset kPastAllRecords(std::int64_t{1} << 61);
 std::string why_idle(const TopicInLinks& links, const std::string& link) {
   const auto found = links.find(link);
   if (found == links.end()) return "No link brings records from there.";
-  const LinkedTopic& topic = *found->second;
-  if (topic.state == wire::link_word::kMerging && topic.problem.empty()) return {};
+  const auto& [topic, cannot_resume] = found->second;
+  if (topic->state == wire::link_word::kMerging && topic->problem.empty() && !cannot_resume)
+    return {};
   return "The link " + link + " brings no records at present: see moldau link describe " + link +
          ".";
 }
@@ -292,7 +298,7 @@ std::optional<TopicVerdict> verdict_by_state(const LinkedTopic& topic) {
 rt::Task<TopicVerdict> verify_topic(client::Cluster* cluster, std::string link,
                                     const TopicInLinks* links, Progress* progress,
                                     const std::function<void(const Progress&)>* on_progress) {
-  const LinkedTopic* topic = links->at(link);
+  const LinkedTopic* topic = links->at(link).topic;
   TopicVerdict verdict{.name = topic->name};
   cluster->mark_stale(topic->name);
   const auto on_read = [progress, on_progress](std::size_t records, std::size_t bytes) {
@@ -354,7 +360,10 @@ TopicInLinks states_of(const base::TopicName& name, const wire::DescribeLinksRes
   TopicInLinks links;
   for (const auto& link : all.links) {
     const auto found = std::ranges::find(link.topics, name, &LinkedTopic::name);
-    if (found != link.topics.end()) links[link.name] = &*found;
+    if (found == link.topics.end()) continue;
+    links[link.name] = {
+        .topic = &*found,
+        .cannot_resume = link.state == wire::link_word::kPaused && !link.problem.empty()};
   }
   return links;
 }
@@ -401,7 +410,7 @@ rt::Task<ClientResult<std::vector<TopicVerdict>>> verify_link(
     progress.topic = topic.name;
     std::optional<TopicVerdict> verdict = verdict_by_state(topic);
     TopicInLinks links = states_of(topic.name, all);
-    links[link] = &topic;
+    links[link] = {.topic = &topic};
     if (!verdict) verdict = co_await verify_topic(cluster, link, &links, &progress, &on_progress);
     if (!verdict->missing.empty()) take_first_missing(*verdict);
     if (verdict->kind == TopicVerdict::Kind::kEqual) qualify_equal(*verdict, topic);

@@ -92,19 +92,29 @@ void take_source_retention(Pull& pull, const wire::DescribeConfigsResponse& told
 // nothing unless the offsets that are left can hold as much.
 bool may_hold(std::int64_t bytes, const links::Batches& first, base::Offset end) {
   if (first.empty()) return bytes == 0;
-  double sampled = 0;
-  for (const record::BatchView& batch : first)
-    sampled += static_cast<double>(batch.stored().size());
+  const base::Offset from = first.front().header().base_offset;
   const base::Offset next = first.back().header().next_offset();
-  const double rest = static_cast<double>(std::max(end, next) - next) /
-                      static_cast<double>(next - first.front().header().base_offset);
+  double sampled = 0;
+  std::int64_t offsets = next - from;
+  for (const record::BatchView& batch : first) {
+    const record::BatchHeader& header = batch.header();
+    // A merge gets the source's imports without their records.
+    if (header.record_count == 0 && record::Origin::of(header)) {
+      offsets -= header.next_offset() - header.base_offset;
+    } else {
+      sampled += static_cast<double>(batch.stored().size());
+    }
+  }
+  if (offsets <= 0) return true;
+  const double rest =
+      static_cast<double>(std::max(end, next) - from - offsets) / static_cast<double>(offsets);
   return sampled * (1 + kUnsampledGrowth * rest) >= static_cast<double>(bytes);
 }
 
 enum class Deletion : std::uint8_t {
   kLoss,
   kFinished,
-  // Only the length of the outage speaks for an expiry. A trim in that time would look the same.
+  // Only the outage's length or the source's size speaks for an expiry. A trim can look the same.
   kPresumedExpiry,
 };
 
@@ -134,10 +144,10 @@ rt::Task<Pulled<Deletion>> judge_gap(client::Cluster* source, PullRef pull, stor
   // An import or a late event may be older than the records before it, which expire first.
   if (!first.empty() && !record::Origin::of(first.front().header()))
     facts.first_age_ms = age(std::max(first.front().header().max_timestamp, pull->last.time));
+  if (links::has_expired(facts)) co_return kFinished;
   if (facts.retention_bytes >= 0 && may_hold(facts.retention_bytes, first, check.shown.end))
     facts.source_bytes = co_await size_on_disk(
         source, check.leader, {pull->target.source_name, pull->target.id.partition});
-  if (links::has_expired(facts)) co_return kFinished;
   // The last record alone does not tell an outage from a topic that was idle.
   const base::Timestamp complete =
       std::max({pull->complete_at, pull->target.synced, pull->target.checkpoint.complete_at});
