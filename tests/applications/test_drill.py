@@ -22,18 +22,20 @@ class ShopWithFlink(Shop):
     def before_failover(self):
         super().before_failover()
         self.running.pop("flink").destroy()
-        self.commands["flink"].append(self.mirrored_checkpoint)
+        self.commands["flink"][3:] = [self.mirrored_checkpoint]
 
     def audit(self, region):
         super().audit(region)
         self.expect_exactly(region, "numbered", self.paid, lambda each: each.rpartition(" ")[0])
         self.expect_exactly(region, "numbered", self.totals(),
                             lambda each: " ".join(each.split()[::2]))
-        if region.name == "standby":
-            self.mirrored_checkpoint = max(self.folder.glob("flink/checkpoints/*/chk-*/_metadata"),
-                                           key=lambda file: file.stat().st_mtime).parent
+
+    def audit_mirror(self, region):
+        super().audit_mirror(region)
+        self.mirrored_checkpoint = max(self.folder.glob("flink/checkpoints/*/chk-*/_metadata"),
+                                       key=lambda file: file.stat().st_mtime).parent
 
 
 @thorough
 def test_flink_goes_through_the_drill(folder):
-    run_drill(folder, ShopWithFlink)
+    run_drill(folder, ShopWithFlink, both_ways=True)

@@ -11,6 +11,7 @@ import sys
 from harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, CommandError, expect
 from regions import Region, balancers, free_ports
 from supervisor import Supervisor
+from tallies import Tallies
 
 sys.path += [str(ROOT / "tests" / folder) for folder in ("manual", "security")]
 
@@ -22,6 +23,8 @@ SETTINGS = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.Stand
             "super.users": "User:ANONYMOUS", "sasl.enabled.mechanisms": "SCRAM-SHA-512",
             "ssl.keystore.type": "PEM", "auto.create.topics.enable": "true",
             "log.retention.check.interval.ms": 500, "log.initial.task.delay.ms": 0}
+# These spare the drill the waits for a commit and for a session. test_streams.py does without.
+TALLY = {"statestore.cache.max.bytes": 0, "group.instance.id": "only"}
 
 
 def orders(output):
@@ -64,8 +67,10 @@ class Drill(contextlib.ExitStack):
             f"[{region.name}]\nbootstrap.servers={region.bootstrap}\n" for region in self.regions))
         for name in ("billing", "billing-new", "link"):
             (self.folder / f"{name}.txt").write_text(f"secret of {name}\n")
-        self.shop = kind_of_shop(self.folder, address,
-                                 self.enter_context(Supervisor(self.last_audit, *self.regions)))
+        supervisor = self.enter_context(Supervisor(self.last_audit, *self.regions))
+        self.shop = kind_of_shop(self.folder, address, supervisor)
+        properties = self.shop.write_settings("tally", TALLY)
+        self.tallies = Tallies(self.folder, supervisor, lambda _: properties)
 
     def run(self, block, **variables):
         script = block.text
@@ -90,6 +95,7 @@ class Drill(contextlib.ExitStack):
         """New payments reach the books, and the mirror follows without a command."""
         self.shop.pay()
         self.shop.audit(writer)
+        self.tallies.audit(writer)
         if not mirror:
             return
 
@@ -104,16 +110,17 @@ class Drill(contextlib.ExitStack):
             return not any(kind["waits"] or kind["problem"] for kind in told["copy"].values())
 
         mirror.wait(f"{mirror.name} has all", follows)
-        self.shop.audit(mirror)
+        self.shop.audit_mirror(mirror)
 
     def move_clients(self, region):
         self.balancer.turn_to([self.fronts[region]])
         self.shop.resume()
+        self.tallies.start(region)
 
     def outlast_retention(self, writer):
         """The other region is down, and misses records that the writer has finished with."""
         [repartition] = (each["topic"] for each in writer.query("topic", "list")
-                         if each["topic"].endswith("-repartition"))
+                         if re.fullmatch("bookkeeper-.*-repartition", each["topic"]))
         writer.write("clicks", range(10))
         before = ranges(writer, repartition)
 
@@ -131,6 +138,7 @@ class Drill(contextlib.ExitStack):
         self.main.create_topic("clicks", 1, "--config", "retention.ms=2000")
         self.main.write("clicks", range(10))
         self.shop.open(self.main)
+        self.tallies.open(self.main)
         self.balance(self.main)
         self.step("Prepare the standby")
         self.standby.wait("the link's user is copied",
@@ -157,14 +165,18 @@ class Drill(contextlib.ExitStack):
         self.standby.start()
         self.balance(self.main, self.standby)
 
-    def fail_over(self):
-        # The standby is down for the last moments, so that the main region takes records along.
-        self.standby[1].stop()
-        self.main.write("orders", ["order lost"])
-        self.balance(self.main)
-        self.main[1].kill()
-        self.standby.start()
+    def lose_writer(self, writer, mirror):
+        # The mirror is down for the last moments, so that the writer takes records along.
+        mirror[1].stop()
+        writer.write("orders", ["order lost"])
+        self.balance(writer)
+        self.tallies.before_failover()
+        writer[1].kill()
+        mirror.start()
         self.shop.before_failover()
+
+    def fail_over(self):
+        self.lose_writer(self.main, self.standby)
         self.step("Lose the main region, and fail over")
         self.move_clients(self.standby)
         expect(orders(self.step("Move the clients")) == ["order 2"], "billing at the standby")
@@ -183,10 +195,26 @@ class Drill(contextlib.ExitStack):
     def switch_over(self):
         self.shop.pay()
         self.shop.before_switchover()
+        self.tallies.before_switchover()
         told = self.step("Fail back")
         expect(sorted(orders(told)) == ["order 3", "order lost"], f"billing is back: {told}")
         self.move_clients(self.main)
         self.balance(self.main, self.standby)
+
+    def switch_over_to_standby(self):
+        self.shop.pay()
+        self.shop.before_switchover()
+        self.tallies.before_switchover()
+        self.standby.run("link", "switchover", "from-main")
+        self.move_clients(self.standby)
+        self.balance(self.standby, self.main)
+
+    def fail_over_to_main(self):
+        self.lose_writer(self.standby, self.main)
+        self.main.run("link", "failover", "from-standby")
+        self.move_clients(self.main)
+        self.balance(self.main)
+        self.standby.start()
 
     def last_audit(self):
         self.balance(self.main, self.standby)
@@ -196,10 +224,12 @@ class Drill(contextlib.ExitStack):
             expect(found == ["order 1", "order 2", "order 3", "order lost"], found)
 
 
-def run_drill(folder, kind_of_shop):
+def run_drill(folder, kind_of_shop, both_ways=False):
+    """The drill fails over to the standby, and switches back. `both_ways` adds the opposite."""
     with Drill(folder) as drill:
         drill.start(kind_of_shop)
+        opposite = (drill.switch_over_to_standby, drill.fail_over_to_main) if both_ways else ()
         for step in (drill.set_up, drill.rehearse, drill.lose_standby, drill.fail_over,
-                     drill.fail_back, drill.switch_over):
+                     drill.fail_back, drill.switch_over, *opposite):
             step()
             print(f"     {step.__name__}: {len(drill.shop.paid)} payments balance", flush=True)

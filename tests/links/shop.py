@@ -129,3 +129,6 @@ class Shop:
         for topic in TOPICS:
             self.expect_exactly(region, topic, self.totals() if topic == "totals" else self.paid)
         region.wait("the consumer of ledger.* has all bookings", self.has_read_all)
+
+    def audit_mirror(self, region):
+        self.audit(region)

@@ -1,0 +1,89 @@
+"""The advice for Kafka Streams in both directions, with no setting but the address."""
+
+import contextlib
+
+from harness import thorough
+from regions import Region
+from supervisor import Supervisor
+from tallies import GUARANTEES, Tallies
+
+REHEARSAL = "__rehearsal."
+
+
+def properties_of(region, prefix=""):
+    path = region.folder / f"{prefix}streams.properties"
+    path.write_text(f"bootstrap.servers={region.bootstrap}\ntally.prefix={prefix}\n")
+    return path
+
+
+def wait_for_mirrors(writer, standby):
+    standby.wait_for_no_lag(writer.name, *(each["topic"] for each in writer.query("topic", "list")
+                                           if ".diverged-" not in each["topic"]))
+
+
+def switch_over(tallies, writer, standby):
+    wait_for_mirrors(writer, standby)
+    tallies.before_switchover()
+    standby.run("link", "switchover", writer.name)
+    tallies.start(standby)
+    tallies.audit(standby)
+
+
+def fail_over(tallies, writer, standby):
+    wait_for_mirrors(writer, standby)
+    standby[1].stop()
+    tallies.audit(writer)
+    tallies.before_failover()
+    writer[1].kill()
+    standby.start()
+    standby.run("link", "failover", writer.name)
+    tallies.start(standby)
+    # Streams would notice by itself a changelog that is shorter than its state folder says.
+    tallies.audit(standby, words=50)
+    writer.start()
+
+
+@contextlib.contextmanager
+def counting(folder):
+    with (Region(folder, "eu") as writer, Region(folder, "us") as standby,
+          Supervisor(lambda: None, writer, standby) as supervisor):
+        standby.link_from(writer, ".*")
+        writer.link_from(standby, ".*")
+        tallies = Tallies(folder, supervisor, properties_of)
+        tallies.open(writer)
+        tallies.audit(writer)
+        yield tallies, writer, standby
+
+
+@thorough
+def test_streams_rehearses_in_each_region(folder):
+    def rehearse(writer, standby):
+        # The forks are not made at a cut, so only an idle application gives exact counts.
+        tallies.before_switchover()
+        wait_for_mirrors(writer, standby)
+        for group in GUARANTEES:
+            standby.wait("the offsets are copied",
+                         lambda group=group: standby.committed(group) == writer.committed(group))
+        standby.run("link", "rehearse", writer.name)
+        test = Tallies(standby.folder, tallies.supervisor,
+                       lambda region: properties_of(region, REHEARSAL), REHEARSAL)
+        test.start(standby)
+        test.audit(standby)
+        test.instance.stop()
+        standby.run("link", "rehearse", writer.name, "--end")
+
+    with counting(folder) as (tallies, eu, us):
+        rehearse(eu, us)
+        switch_over(tallies, eu, us)
+        rehearse(us, eu)
+
+
+@thorough
+def test_streams_counts_right_with_its_defaults(folder):
+    with counting(folder) as (tallies, writer, standby):
+        for promote in (switch_over, switch_over, fail_over, switch_over, switch_over, fail_over,
+                        switch_over):
+            promote(tallies, writer, standby)
+            writer, standby = standby, writer
+            print(f"     {promote.__name__} to {writer.name}: {tallies.repeats.total()} repeats",
+                  flush=True)

@@ -1,0 +1,40 @@
+"""There and back changes nothing: the main cluster equals a twin that has never switched.
+
+TWIN_SEEDS="7 12" chooses the seeds of the first test.
+"""
+
+import os
+
+from harness import Failure, expect, guards, thorough
+from twin_operator import Operator
+
+SEEDS = (1, 2)
+FINDINGS_SHOWN_MAX = 40
+
+
+def passes(folder, seed):
+    with Operator(folder / f"seed-{seed}", seed) as operator:
+        twins = operator.twins
+        try:
+            operator.run()
+        except Failure as failure:
+            twins.findings.insert(0, f"at step {len(twins.steps)}: {failure}")
+    if twins.findings:
+        print(f"seed {seed}:", *(f"{number:4} {step}" for number, step in enumerate(twins.steps, 1)),
+              *twins.findings[:FINDINGS_SHOWN_MAX], sep="\n", flush=True)
+    return not twins.findings
+
+
+def run_seeds(folder, seeds):
+    failed = [seed for seed in seeds if not passes(folder, seed)]
+    expect(not failed, f"the seeds {failed} have found a difference")
+
+
+@guards("links", "access")
+def test_there_and_back_changes_nothing(folder):
+    run_seeds(folder, list(map(int, os.environ.get("TWIN_SEEDS", "").split())) or SEEDS)
+
+
+@thorough
+def test_more_seeds(folder):
+    run_seeds(folder, [seed for seed in range(1, 21) if seed not in SEEDS])
