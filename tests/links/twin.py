@@ -1,7 +1,7 @@
 """A main cluster and its standby, which take turns as the writer, and a twin that never switches.
 
 A command goes to the writer and to the twin. After each promotion the two must be equal, but for
-what compare() names.
+the differences that the manual states. The comments name each of those.
 """
 
 import contextlib
@@ -29,6 +29,8 @@ class Site(Guarded):
                                         **(settings or {})})
         # The topics that were deleted only in the other cluster.
         self.leftovers = set()
+        # A failover repeats no trim. By partition, the twin's start that this cluster has missed.
+        self.missed_starts = {}
 
     def topics(self):
         return {each["topic"] for each in self.query("topic", "list")
@@ -88,6 +90,8 @@ class Twins(contextlib.ExitStack):
         self.has_same_defaults = not standby_defaults
         self.steps, self.findings, self.postponed = [], [], []
         self.passwords, self.lost, self.marks = {}, {}, 0
+        # A topic that has followed a default of the standby as the writer keeps that value.
+        self.inherited = {}
 
     def start(self):
         for site in (self.main, self.standby, self.twin):
@@ -134,6 +138,21 @@ class Twins(contextlib.ExitStack):
 
         self.passive.wait(f"{self.passive.name} mirrors {topics}", are_mirroring)
 
+    def wait_for_records(self, skips_gaps=False):
+        """A link stops at records that were trimmed while its cluster was down."""
+        topics = self.twin.topics()
+        ends = {key: end for key, (_, end) in self.twin.ranges(topics).items()}
+
+        def has_all():
+            told = self.passive.link(self.writer.name)["topics"]
+            if skips_gaps and any("--skip-gap" in (each["problem"] or "") for each in told):
+                self.run(self.passive, "link", "resume", self.writer.name, "--skip-gap")
+            if ends != {key: end for key, (_, end) in self.passive.ranges(topics).items()}:
+                raise CommandError([(each["name"], each["problem"]) for each in told])
+            return all(each["lag_records"] == 0 for each in told if each["name"] in topics)
+
+        self.passive.wait(f"{self.passive.name} has all records", has_all)
+
     def pass_mark(self):
         """The link has then read all settings that the writer had before."""
         self.marks += 1
@@ -171,6 +190,8 @@ class Twins(contextlib.ExitStack):
         done = self.run(self.passive, "link", kind, self.writer.name, status=None)
         expect(done.returncode == 0, f"the {kind} is refused: {done.stdout}{done.stderr}")
         self.writer, self.passive = self.passive, self.writer
+        if kind == "failover":
+            self.writer.missed_starts = self.starts()
         self.compare(kind)
 
     def switch_over(self):
@@ -199,6 +220,7 @@ class Twins(contextlib.ExitStack):
         for words in self.postponed:
             self.run(self.passive, *words)
         self.postponed = []
+        self.wait_for_records(skips_gaps=True)
         self.wait_for_mirrors()
         self.accept_shorter_retentions()
         for topic, lines in self.lost.items():
@@ -214,14 +236,18 @@ class Twins(contextlib.ExitStack):
             found = {key: found[key][0]
                      for key, (_, source) in self.twin.settings_of("topic", topic).items()
                      if key not in OWN_SETTINGS and (self.has_same_defaults or source == "topic")}
+        elif site is self.main:
+            wanted = self.twin.settings_of("topic", topic)
+            found |= {key: wanted[key] for key, value in self.inherited.get(topic, {}).items()
+                      if found[key] == (str(value), "topic") and wanted[key][1] != "topic"}
         return {("setting of", topic, key): value for key, value in found.items()}
 
-    def state(self, site, topics, kind):
-        # Deletions do not reach a mirror, so after a failover it may start earlier.
+    def state(self, site, topics):
         starts = self.starts()
-        found = site.contents(topics, starts) | {
-            ("start of", *key): max(start, starts.get(key, 0)) if kind == "failover" else start
-            for key, (start, _) in site.ranges(topics).items()}
+        found = site.contents(topics, starts)
+        for key, (start, _) in site.ranges(topics).items():
+            missed = site.missed_starts.get(key, 0)
+            found["start of", *key] = max(start, missed) if missed == starts.get(key) else start
         for topic in topics:
             found |= self.comparable_settings(site, topic)
         return found | {("topic", name): True for name in site.topics() - site.leftovers
@@ -231,6 +257,6 @@ class Twins(contextlib.ExitStack):
 
     def compare(self, kind):
         topics = self.twin.topics() & self.writer.topics()
-        found = differences(*(self.state(site, topics, kind) for site in (self.writer, self.twin)))
+        found = differences(*(self.state(site, topics) for site in (self.writer, self.twin)))
         self.findings += [f"after step {len(self.steps)}, a {kind} to {self.writer.name}: {each}"
                           for each in found]

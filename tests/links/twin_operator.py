@@ -36,8 +36,9 @@ class Operator(contextlib.ExitStack):
         self.random, self.numbers = random.Random(seed), itertools.count(1)
         self.choose = self.random.choice
         keys = self.random.sample(STANDBY_DEFAULTS, self.choose((0, 0, 2)))
+        self.standby_defaults = {key: self.choose(SETTINGS[key][2:]) for key in keys}
         self.twins = self.enter_context(Twins(folder, {
-            SETTINGS[key][0]: self.choose(SETTINGS[key][2:]) for key in keys}))
+            SETTINGS[key][0]: value for key, value in self.standby_defaults.items()}))
         self.command = self.twins.command
         self.partitions, self.diverged = {ORDERS: 1}, []
 
@@ -53,6 +54,12 @@ class Operator(contextlib.ExitStack):
     def setting(self):
         key = self.choose(list(SETTINGS))
         return key, self.choose(SETTINGS[key][1:])
+
+    def may_inherit(self, topics, keys=SETTINGS):
+        if self.twins.writer is self.twins.standby:
+            for topic in topics:
+                self.twins.inherited.setdefault(topic, {}).update(
+                    {key: value for key, value in self.standby_defaults.items() if key in keys})
 
     def remove_leftover(self, site, topic):
         if topic in site.leftovers:
@@ -74,6 +81,7 @@ class Operator(contextlib.ExitStack):
         self.partitions[topic] = self.choose((1, 2))
         options = ("--config", "{}={}".format(*self.setting())) if self.maybe() else ()
         self.command("topic", "create", topic, "--partitions", self.partitions[topic], *options)
+        self.may_inherit([topic])
         self.remove_leftover(twins.passive, topic)
         self.produce(topic)
 
@@ -87,6 +95,7 @@ class Operator(contextlib.ExitStack):
         self.command("topic", "delete", topic)
         del self.partitions[topic]
         twins.lost.pop(topic, None)
+        twins.inherited.pop(topic, None)
         twins.passive.leftovers.add(topic)
         if self.maybe():
             self.remove_leftover(twins.passive, topic)
@@ -113,6 +122,7 @@ class Operator(contextlib.ExitStack):
             twins.pass_mark()
             twins.pass_mark()
         self.partitions[topic] = 1
+        self.may_inherit([topic])
         self.produce(topic)
 
     def produce(self, topic=None):
@@ -124,6 +134,8 @@ class Operator(contextlib.ExitStack):
         self.command("topic", "alter", topic, "--partitions", self.partitions[topic])
 
     def trim(self):
+        if not self.twins.is_outage:
+            self.twins.wait_for_records()
         self.command("topic", "trim", self.topic(), f"--before={self.choose(('end', -1))}",
                      "--execute")
 
@@ -141,7 +153,11 @@ class Operator(contextlib.ExitStack):
                            + [("config", "unset", kind, name, key)])
 
     def configure_topic(self):
-        self.command(*self.config("topic", self.topic(), *self.setting()))
+        topic, (key, value) = self.topic(), self.setting()
+        words = self.config("topic", topic, key, value)
+        self.command(*words)
+        if "unset" in words:
+            self.may_inherit([topic], [key])
 
     def configure_group(self):
         key = self.choose(list(GROUP_SETTINGS))
@@ -164,6 +180,8 @@ class Operator(contextlib.ExitStack):
         words = self.config("broker", "all", SETTINGS[key][0], value)
         self.command(*words)
         self.twins.at_passive(*words)
+        if "unset" in words:
+            self.may_inherit(self.partitions, [key])
 
     def change_acl(self):
         self.command("acl", self.choose(("allow", "deny", "remove")), self.choose(USERS), "read",
