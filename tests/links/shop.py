@@ -24,8 +24,7 @@ LOGIN = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "SCRAM-SHA-512
                              f'username="{USER}" password="{PASSWORD}";'}
 WORKER = {
     "group.id": "connect", "exactly.once.source.support": "enabled",
-    "plugin.discovery": "service_load", "scheduled.rebalance.max.delay.ms": 0,
-    "session.timeout.ms": 20_000,
+    "plugin.discovery": "service_load", "session.timeout.ms": 20_000,
     **{f"{client}.{key}": value for client in ("producer", "consumer", "admin")
        for key, value in LOGIN.items()},
     **dict.fromkeys(("key.converter", "value.converter"),

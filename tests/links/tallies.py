@@ -20,6 +20,7 @@ class Tallies:
         self.state, self.prefix = folder / f"{prefix}tally-state", prefix
         self.supervisor, self.properties_of = supervisor, properties_of
         self.marks = (f"{prefix}mark-{number}" for number in itertools.count())
+        self.last_marks = {}
         # What at_least_once has counted twice at a failover. None stands for not yet known.
         self.repeats = collections.Counter()
 
@@ -53,11 +54,12 @@ class Tallies:
         return region.wait(f"{guarantee} has counted {mark}", has_mark, 3 * WAIT_SECONDS_MAX)
 
     def audit(self, region, words=10):
-        """Only one region gets the word that is its name. So no later count of the other region
-        corrects what an old state folder says of it."""
+        """A region gets its last mark again. If a failover has lost that word, no count of the
+        other region has corrected what an old state folder says of it."""
         mark = next(self.marks)
+        again, self.last_marks[region] = self.last_marks.get(region, "first"), mark
         topic = f"{self.prefix}words"
-        region.write(topic, [region.name, *(f"word-{n}" for n in range(words)), mark])
+        region.write(topic, [again, *(f"word-{n}" for n in range(words)), mark])
         wanted = collections.Counter(region.values(topic))
         found = {guarantee: self.counts(region, guarantee, mark) for guarantee in GUARANTEES}
         if self.repeats is None:

@@ -70,7 +70,8 @@ def test_streams_rehearses_in_each_region(folder):
         test.start(standby)
         test.audit(standby)
         test.instance.stop()
-        standby.run("link", "rehearse", writer.name, "--end")
+        standby.wait("the sessions of Streams end",
+                     lambda: standby.run("link", "rehearse", writer.name, "--end"))
 
     with counting(folder) as (tallies, eu, us):
         rehearse(eu, us)
