@@ -14,7 +14,7 @@ AT_LEAST_ONCE, EXACTLY_ONCE = GUARANTEES = ("at_least_once", "exactly_once_v2")
 
 
 class Tallies:
-    """`properties_of(region)` is the file of the instance's settings. With `prefix` it rehearses."""
+    """`properties_of(region)` is the file of an instance's settings. With `prefix` it rehearses."""
 
     def __init__(self, folder, supervisor, properties_of, prefix=""):
         self.state, self.prefix = folder / f"{prefix}tally-state", prefix

@@ -72,7 +72,7 @@ def test_a_conflict_ends_once_both_clusters_have_removed_the_item(folder):
                 region.run("user", "delete", user)
             standby.told(writer.name, "users", "conflict_count", "0")
             writer.set_user(user, "second")
-            standby.wait("the user is copied", lambda at=standby, who=user: at.admits(who, "second"))
+            standby.wait("it is copied", lambda at=standby, who=user: at.admits(who, "second"))
             standby.run("link", "switchover", writer.name)
 
 

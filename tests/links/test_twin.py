@@ -20,8 +20,8 @@ def passes(folder, seed):
         except Failure as failure:
             twins.findings.insert(0, f"at step {len(twins.steps)}: {failure}")
     if twins.findings:
-        print(f"seed {seed}:", *(f"{number:4} {step}" for number, step in enumerate(twins.steps, 1)),
-              *twins.findings[:FINDINGS_SHOWN_MAX], sep="\n", flush=True)
+        steps = (f"{number:4} {step}" for number, step in enumerate(twins.steps, 1))
+        print(f"seed {seed}:", *steps, *twins.findings[:FINDINGS_SHOWN_MAX], sep="\n", flush=True)
     return not twins.findings
 
 
