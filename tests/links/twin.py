@@ -92,6 +92,8 @@ class Twins(contextlib.ExitStack):
         self.passwords, self.lost, self.marks = {}, {}, 0
         # A topic that has followed a default of the standby as the writer keeps that value.
         self.inherited = {}
+        # A failover promotes and names a leftover, which may be the last copy. Both then have it.
+        self.revived = set()
 
     def start(self):
         for site in (self.main, self.standby, self.twin):
@@ -126,8 +128,8 @@ class Twins(contextlib.ExitStack):
 
     def wait_for_mirrors(self):
         """What the manual asks for before a switchover. The last changes need not have arrived."""
-        topics = self.twin.topics()
-        partitions = self.twin.ranges(topics).keys()
+        topics = self.twin.topics() | self.revived
+        partitions = self.writer.ranges(topics).keys()
 
         def are_mirroring():
             told = self.passive.link(self.writer.name)
@@ -187,11 +189,14 @@ class Twins(contextlib.ExitStack):
             self.run(self.passive, *words.split())
 
     def promote(self, kind):
-        done = self.run(self.passive, "link", kind, self.writer.name, status=None)
+        done = self.run(self.passive, "link", kind, self.writer.name, "--json", status=None)
         expect(done.returncode == 0, f"the {kind} is refused: {done.stdout}{done.stderr}")
         self.writer, self.passive = self.passive, self.writer
         if kind == "failover":
             self.writer.missed_starts = self.starts()
+            self.revived |= self.writer.leftovers & {
+                each["topic"] for each in json.loads(done.stdout).get("doubts", ())}
+            self.passive.leftovers |= self.revived
         self.compare(kind)
 
     def switch_over(self):

@@ -64,6 +64,7 @@ class Operator(contextlib.ExitStack):
     def remove_leftover(self, site, topic):
         if topic in site.leftovers:
             site.leftovers.remove(topic)
+            self.twins.revived.discard(topic)
             words = ("topic", "delete", topic, "--if-exists")
             if site is self.twins.passive:
                 self.twins.at_passive(*words)
