@@ -194,8 +194,11 @@ class Twins(contextlib.ExitStack):
         self.writer, self.passive = self.passive, self.writer
         if kind == "failover":
             self.writer.missed_starts = self.starts()
-            self.revived |= self.writer.leftovers & {
-                each["topic"] for each in json.loads(done.stdout).get("doubts", ())}
+            told = json.loads(done.stdout)
+            # A broker that has restarted since the loss does not know of the deletion.
+            named = ({each["topic"] for each in told["doubts"]} if told["knows_source_topics"]
+                     else {each["name"] for each in told["topics"]})
+            self.revived |= self.writer.leftovers & named
             self.passive.leftovers |= self.revived
         self.compare(kind)
 
