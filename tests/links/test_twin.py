@@ -8,8 +8,8 @@ import os
 from harness import Failure, expect, guards, thorough
 from twin_operator import Operator
 
-# They trim before the way back, ask the passive cluster for a new topic, delete a diverged topic and
-# another one only at the writer, and give the standby other defaults.
+# They trim before the way back, ask the passive cluster for a new topic, delete a diverged topic
+# and another one only at the writer, and give the standby other defaults.
 SEEDS = (1, 3, 4, 17)
 FINDINGS_SHOWN_MAX = 40
 
