@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "apis/forward.h"
 #include "base/result.h"
 #include "linker/link_pattern.h"
 #include "linker/switchover_waits.h"
@@ -288,10 +289,14 @@ std::vector<base::TopicName> leave_out_deleted(Mirrors& mirrors, const links::Se
   return deleted;
 }
 
-void note_logs(SwitchoverFindings& findings, const links::LinkSpec& link, const Mirrors& mirrors,
-               const links::Reports& reports, const SourceSight& sight) {
-  for (const links::LocalTopic& topic : mirrors) {
-    const base::TopicName& name = topic.topic().name;
+// `image` has the settings that the check has just copied.
+void note_logs(SwitchoverFindings& findings, const metadata::Image& image,
+               const links::LinkSpec& link, const links::Reports& reports,
+               const SourceSight& sight) {
+  for (const base::TopicName& name : findings.topics) {
+    const auto found = links::LocalTopic::find(image, name.view());
+    if (!found) continue;
+    const links::LocalTopic& topic = *found;
     const auto leaders = reports.all_of(topic);
     if (!leaders.empty() && std::ranges::all_of(leaders, &links::PartitionReport::read_back))
       findings.read_back.push_back(name);
@@ -402,7 +407,8 @@ rt::Task<Planned<SwitchoverFindings>> look_before_switchover(
   if (!sight && (fences || checks)) co_return std::unexpected(std::move(sight.error()));
   if (!sight) co_return findings;
   const links::Reports reports = co_await check_here(local_cluster, &link, &mirrors);
-  note_logs(findings, link, mirrors, reports, *sight);
+  co_await broker::catch_up(&local_cluster->broker());
+  note_logs(findings, *local_cluster->broker().image(), link, reports, *sight);
   const links::LinkNote* note = reports.note_of(link.name, link.get(links::kLinkIdSetting));
   findings.waits = std::move(sight->waits);
   if (checks)
