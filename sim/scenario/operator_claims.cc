@@ -74,6 +74,10 @@ std::string wrong_offsets(const CommandScene& scene, const client::PromotedTopic
     const std::int64_t now = found == scene.after.offsets.end() ? -1 : found->second;
     // A group that has read further in the mirror is left alone, and so is any by a failover.
     const bool own = scene.group->committed_in_mirror.contains(here);
+    // A group whose offset the mirror has deleted begins at its first record.
+    const SeenTopic* copy = scene.after.topic(scene.route.into, topic.name.value());
+    if (copy != nullptr && i < copy->logs.size() && wanted < now && now == copy->logs[i].start)
+      continue;
     if (now == wanted || (own && (now > wanted || older != base::kNever))) continue;
     return fmt::format("offsets: the group was at {} of {}-{} at the source, and is at {} here",
                        wanted, topic.name.value(), i, now);

@@ -60,6 +60,10 @@ void OperatorModel::wrote(const RegionsView& view, const TopicAt& place,
 void OperatorModel::trimmed(const RegionsView& view, const TopicAt& place, std::size_t partition,
                             std::int64_t upto) {
   Life& known = life_of(view, place);
+  if (view.topics.at(place).writable) {
+    std::int64_t& highest = writers_trims_[{place.topic, partition}];
+    highest = std::max(highest, upto);
+  }
   for (const SeenRecord& one : view.topics.at(place).records) {
     if (one.partition != partition || one.offset >= upto) continue;
     known.held.erase(one.value);
@@ -304,6 +308,12 @@ std::string OperatorModel::vanished(const RegionsView& view) const {
       if (now != nullptr && !now->writable && destroyed_.contains(value) &&
           record.partition < now->logs.size() &&
           record.offset < now->logs[record.partition].start) {
+        continue;
+      }
+      // A switchover repeats the trims of the writer.
+      const auto trim = writers_trims_.find({name, record.partition});
+      if (trim != writers_trims_.end() && record.offset < trim->second &&
+          promoted_.contains(known.place)) {
         continue;
       }
       // A table that fails back is copied afresh, so its source has the rest for a while.

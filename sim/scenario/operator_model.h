@@ -115,8 +115,10 @@ class OperatorModel {
   std::map<std::string, Origin> origins_;  // by value
   std::map<std::string, Life> lives_;      // by topic id
   std::set<std::string> destroyed_;        // values that the operator has taken from some topic
-  TopicSet compacted_;                     // at some time, in some region
-  std::set<TopicAt> allowed_;              // at some time since the last rest
+  // By topic and partition: the highest offset up to which a writer was trimmed.
+  std::map<std::pair<std::string, std::size_t>, std::int64_t> writers_trims_;
+  TopicSet compacted_;         // at some time, in some region
+  std::set<TopicAt> allowed_;  // at some time since the last rest
   std::map<TopicAt, Stamp> promoted_;
   std::set<TopicAt> promoting_;
   std::set<TopicAt> rehearsing_;

@@ -80,6 +80,14 @@ def test_the_single_view_shows_the_replicas_that_a_dead_broker_takes_away(folder
         expect(oldest == 3 * [(VIRTUAL, [VIRTUAL], [VIRTUAL], [])],
                f"version 0 names replicas that are no brokers: {oldest}")
 
+        for port in ports:
+            for software, count in ((("confluent-kafka-python", "2.3.0-rdkafka-2.3.0"), 1),
+                                    (("confluent-kafka-python", "2.4.0-rdkafka-2.4.0"), 3),
+                                    (("confluent-kafka-javascript", "1.8.0-librdkafka-2.13.0"), 1),
+                                    (("confluent-kafka-javascript", "1.9.0-librdkafka-2.14.0"), 3)):
+                shown = layout(port, software, "orders")
+                expect(len(shown[0][1]) == count, f"{software} gets {shown}")
+
         cluster[3].kill()
         # The last partition has lost its preferred leader, which shows too.
         expect_layouts(cluster, ports, "orders", [(VIRTUAL, [VIRTUAL, 2, 3], [2, VIRTUAL], [3]),

@@ -61,11 +61,6 @@ def values_of(cluster, name, labels):
             if own == name and labels.items() <= has.items()]
 
 
-def calls_under_replicated(cluster):
-    return ["under-replicated" in cluster.run(command, status=None).stdout
-            for command in ("check", "cluster")]
-
-
 def judge(cluster, step):
     for name, labels, wanted in WANTED.get(step, ()):
         allowed = wanted if isinstance(wanted, range) else [wanted]
@@ -78,10 +73,6 @@ def judge(cluster, step):
     if step == "morning":
         counts = {name: len(values_of(cluster, name, {})) for name in SERIES_IN_THE_MORNING}
         expect(counts == SERIES_IN_THE_MORNING, f"the numbers of series are {counts}")
-    if step in ("move_runs", "slow_follower"):
-        wanted = [step == "slow_follower"] * 2
-        cluster.wait(f"at {step} the commands say under-replicated: {wanted}",
-                     lambda: calls_under_replicated(cluster) == wanted)
 
 
 def test_a_day_has_kafkas_values_and_no_counter_falls(folder):

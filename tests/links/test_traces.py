@@ -3,8 +3,10 @@ that wait. test_twin.py compares the result of whole drills."""
 
 import json
 import os
+import time
 
 from harness import expect, guards
+from outcomes import Inconclusive
 from regions import Region
 from test_cut import open_transaction
 from test_incomplete_lists import OPEN_ACLS, deny
@@ -60,6 +62,17 @@ def test_a_default_returns_as_a_default_from_a_standby_with_other_defaults(folde
 
 
 @guards("links")
+def test_a_default_that_changes_at_the_passive_cluster_may_only_lengthen_a_retention(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        link_both_ways(eu, us, ["t"])
+        for default, stays in (("30d", {}), ("1h", {"retention.ms": "2592000000"})):
+            switch(us, eu)
+            eu.run("config", "set", "broker", "all", f"log.retention.ms={default}")
+            switch(eu, us)
+            expect(own_settings(eu, "t") == stays, f"{default}: {own_settings(eu, 't')}")
+
+
+@guards("links")
 def test_a_switchover_takes_trims_along_in_both_directions(folder):
     with Region(folder, "eu", nodes=3) as eu, Region(folder, "us") as us:
         link_both_ways(eu, us, ["t", "whole"])
@@ -68,7 +81,8 @@ def test_a_switchover_takes_trims_along_in_both_directions(folder):
         look = us.query("link", "switchover", "eu", "--dry-run")
         expect((look["topics_trimmed"], us.values("t")) == (["t"], list("abcd")), look)
         report = switch(us, eu)
-        expect(report["nothing_lost"] and report["topics_untrimmed"] == [], report)
+        expect(report["nothing_lost"] and report["topics_trimmed"] == ["t"] and
+               report["topics_untrimmed"] == [], report)
         expect((us.values("t"), us.values("whole")) == (list("bcd"), list("abcd")), us.values("t"))
         trim(us, "t", 3)
         switch(eu, us)
@@ -78,20 +92,55 @@ def test_a_switchover_takes_trims_along_in_both_directions(folder):
 @guards("links")
 def test_a_switchover_keeps_what_only_the_standby_had_deleted(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
-        link_both_ways(eu, us, ["t", "shortened"])
+        link_both_ways(eu, us, ["t", "shortened", "by-default", "trimmed"])
+        for topic in ("t", "shortened", "trimmed"):
+            eu.run("config", "set", "topic", topic, "retention.bytes=-1")
+        # The link copies the settings for this.
+        us.run("link", "switchover", "eu", "--dry-run")
         trim(us, "t", 2)
         eu[1].kill()
         us.run("link", "failover", "eu")
+        # The trims stand for what these limits delete.
         us.run("config", "set", "topic", "shortened", "retention.ms=1h")
-        trim(us, "shortened", 2)
+        us.run("config", "set", "broker", "all", "log.retention.bytes=1GB")
+        for topic in ("shortened", "by-default", "trimmed"):
+            trim(us, topic, 2)
+        us.run("config", "unset", "topic", "shortened", "retention.ms")
+        us.run("config", "unset", "broker", "all", "log.retention.bytes")
         eu.start()
-        eu.wait_for_state("us", "shortened", "mirroring", "does not shorten")
-        us.run("config", "set", "topic", "shortened", "retention.ms=7d")
+        eu.wait_for_no_lag("us", "t", "shortened", "by-default", "trimmed")
+        report = switch(eu, us)
+        expect((report["topics_untrimmed"], report["topics_trimmed"]) == (
+            ["by-default", "shortened", "t"], ["trimmed"]), report)
+        expect(all(eu.values(topic) == list("abcd") for topic in report["topics_untrimmed"]) and
+               eu.values("trimmed") == ["c", "d"], eu.values("t"))
+
+
+@guards("links")
+def test_a_switchover_keeps_what_the_mirror_has_kept_since_it_failed_back(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        link_both_ways(eu, us, ["t"])
+        eu.run("link", "pause", "us")
+        us.run("link", "switchover", "eu")
+        us.run("config", "set", "topic", "t", "retention.ms=1h")
+        trim(us, "t", 2)
+        eu.run("link", "resume", "us")
+        eu.wait_for_state("us", "t", "mirroring", "does not shorten")
+        us.run("config", "unset", "topic", "t", "retention.ms")
         eu.wait("the retention is followed again", lambda: not any(
             each["problem"] for each in eu.link("us")["topics"]))
         report = switch(eu, us)
-        expect(report["topics_untrimmed"] == ["shortened", "t"], report)
-        expect(eu.values("t") == eu.values("shortened") == list("abcd"), eu.values("t"))
+        expect(report["topics_untrimmed"] == ["t"] and eu.values("t") == list("abcd"), report)
+
+
+@guards("links")
+def test_a_switchover_deletes_nothing_that_a_group_of_the_mirror_has_yet_to_read(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        link_both_ways(eu, us, ["t"])
+        us.run("consume", "t", "--group", "near", "--from", "beginning", "--count", 1)
+        trim(eu, "t", 3)
+        report = switch(us, eu)
+        expect(report["topics_untrimmed"] == ["t"] and us.values("t") == list("bcd"), report)
 
 
 @guards("links")
@@ -149,6 +198,7 @@ def test_only_a_cluster_that_writes_a_links_topics_creates_more_by_itself(folder
         link_both_ways(eu, us, ["t"])
         us.run("link", "alter", "eu", "--topics", "t.*")
         expect(not asks_for(us, "t1", "--timeout", 1) and "t1" not in names(us), names(us))
+        us.wait_for_line(us[1], "topic t1, which is not created")
         expect(asks_for(eu, "t1") and asks_for(us, "local"), "a topic is not created")
         us.wait_for_no_lag("eu", "t1")
         # Both clusters have mirrors now, and both write.
@@ -187,6 +237,26 @@ def test_no_group_skips_records_after_a_failover_while_a_mirror_lags(folder):
         for group in ("new", "outrun", "old"):
             expect(f"group {group} begins at the first offset" in report, report)
             expect(read_by(us, group, "--from", "end", "--exit") == ["c", "d"], group)
+
+
+@guards("link-cut")
+def test_the_first_offset_outlasts_a_failover_for_the_group_that_begins_there(folder):
+    with Region(folder, "eu") as eu, Region(
+            folder, "us", settings={"log.retention.check.interval.ms": 100}) as us:
+        eu.run("topic", "create", "t", "unread", "--partitions", 1, "--config", "retention.ms=1h")
+        # They expire soon after the failover.
+        stamp = int(time.time() * 1000) - 3_600_000 + 20_000
+        for topic in ("t", "unread"):
+            eu.write(topic, [json.dumps({"value": "a", "timestamp": stamp})], "--json-lines")
+        eu.run("group", "reset", "g", "--topic", "t", "--to", "beginning", "--execute")
+        us.link_from(eu, ".*")
+        us.wait_for_no_lag("eu", "t", "unread")
+        us.wait("the offset", lambda: us.committed("g") == {("t", 0): 0})
+        us.run("link", "failover", "eu")
+        if time.time() * 1000 > stamp + 3_600_000:
+            raise Inconclusive("the records had expired before the failover")
+        us.wait("the other topic expires", lambda: us.values("unread") == [])
+        expect(us.values("t") == ["a"], "the group's first offset has expired")
 
 
 def test_a_dry_run_names_what_the_switchover_would_wait_for(folder):

@@ -195,12 +195,12 @@ rt::Task<int> show_overview(client::Cluster& cluster, const ClusterCommand& opti
   co_await survey::add_health_facts(&cluster, &all);
   const bool quorum_lost = survey::quorum_is_lost(all);
   const survey::Findings findings = survey::health_findings(all);
-  const std::string outage = outage_text(all.cluster);
+  const std::string outage = outage_text(*facts);
   const survey::RackVerdict racks = survey::judge_rack_loss(all);
   // Without a quorum, the brokers repeat what they heard last.
   const std::string balancing(all.balancing && !quorum_lost ? to_string(all.balancing->state) : "");
   if (options.client.json) {
-    json::object document = overview_document(all.cluster);
+    json::object document = overview_document(*facts);
     add_node_loss(loss, document);
     add_rack_loss(racks, document);
     document["balancing"] = balancing.empty() ? json::value() : json::value(balancing);
@@ -212,9 +212,9 @@ rt::Task<int> show_overview(client::Cluster& cluster, const ClusterCommand& opti
     std::cout << coloured("The metadata quorum has no leader.", Colour::kRed)
               << " Start the controllers; `moldau check` has the details.\nThe leaders below may "
                  "be out of date.\n";
-    print_overview(all.cluster);
+    print_overview(*facts);
   } else {
-    print_overview(all.cluster);
+    print_overview(*facts);
     if (!balancing.empty()) std::cout << "balancing: " << balancing << "\n";
     print_health(outage, findings);
     print_refused_writes(all);

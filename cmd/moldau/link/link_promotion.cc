@@ -109,9 +109,10 @@ void warn_of_deletions(const Claims& claims) {
                 "delete, or keep it with moldau link failover --topic.");
   }
   if (claims.topics_untrimmed.empty()) return;
-  print_error("the source has deleted old records of " + some_topics(claims.topics_untrimmed) +
-              " that stay here, since this cluster may keep them on purpose. If consumers must not "
-              "get them, use moldau topic trim.");
+  print_error(
+      "the source has deleted old records of " + some_topics(claims.topics_untrimmed) +
+      " that stay here, since this cluster may keep or read them on purpose. If consumers must not "
+      "get them, use moldau topic trim.");
 }
 
 using LinkAccess = decltype(wire::DescribeLinksResponse::Link::access);
@@ -243,6 +244,7 @@ void print_switched(const LinkOptions& options, const client::SwitchoverClaims& 
                                     {"nothing_lost", claims.nothing_lost},
                                     {"topics_unread", names_document(claims.topics_unread)},
                                     {"topics_deleted", names_document(claims.topics_deleted)},
+                                    {"topics_trimmed", names_document(claims.topics_trimmed)},
                                     {"topics_untrimmed", names_document(claims.topics_untrimmed)},
                                     {"offsets_carried", claims.offsets_carried}},
                                    claims));
@@ -253,6 +255,10 @@ void print_switched(const LinkOptions& options, const client::SwitchoverClaims& 
                "this cluster.\n";
   print_unread(claims.topics_unread,
                "Keep the source's topics until moldau link verify has passed on the way back.");
+  if (!claims.topics_trimmed.empty()) {
+    std::cout << "The source had deleted old records of " << some_topics(claims.topics_trimmed)
+              << ", which a switchover deletes here too.\n";
+  }
   if (claims.copies_no_groups) {
     std::cout << "The link copies no offsets of groups.\n";
   } else if (!claims.offsets_carried) {
@@ -261,8 +267,8 @@ void print_switched(const LinkOptions& options, const client::SwitchoverClaims& 
     std::cout << "The groups that the link chooses have the offsets that they had there.\n";
   }
   std::cout
-      << "Remove the local state that a Kafka Streams application has from an earlier time in "
-         "this cluster, before you start it here.\n"
+      << "If there was a failover since a Kafka Streams application last ran here, remove its "
+         "local state before you start it.\n"
       << kApplicationsPointer;
 }
 

@@ -67,9 +67,6 @@ void add_told_health(base::BrokerId node, const wire::UnknownTags& tags, CheckFa
   for (const wire::UnknownTag& field : tags) {
     if (field.tag != wire::kHealthTag) continue;
     facts.health[node] = broker::Health::decode(base::as_text(field.bytes.span()));
-    if (facts.health[node].of(broker::HealthKind::kUnderReplicated).count == 0) {
-      facts.cluster.sound_leaders.insert(node);
-    }
   }
 }
 
@@ -191,7 +188,6 @@ void add_quorum(const wire::DescribeQuorumResponse::PartitionData& quorum, Check
 // A broker of Apache Kafka ignores the field, and reports nothing.
 rt::Task<client::ClientResult<void>> add_health(client::Cluster& cluster, CheckFacts& facts) {
   facts.balancing.reset();
-  facts.cluster.sound_leaders.clear();
   for (const BrokerFacts& asked : facts.cluster.brokers) {
     if (!asked.problem.empty()) continue;
     wire::DescribeLogDirsRequest request;

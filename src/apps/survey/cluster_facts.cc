@@ -61,7 +61,7 @@ PartitionCounts ClusterFacts::partitions() const {
       if (partition.leader == base::kNoBroker) {
         ++counts.leaderless;
       } else if (partition.isr.size() < partition.replicas.size()) {
-        ++(sound_leaders.contains(partition.leader) ? counts.moving : counts.short_of_replicas);
+        ++counts.short_of_replicas;
       }
     }
   }

@@ -5,7 +5,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -46,7 +45,6 @@ struct PartitionCounts {
   std::size_t partitions = 0;
   std::size_t leaderless = 0;
   std::size_t short_of_replicas = 0;  // with a leader, without all replicas in sync
-  std::size_t moving = 0;  // not among these: only the replicas that a move adds are behind
 };
 
 struct ClusterFacts {
@@ -56,9 +54,6 @@ struct ClusterFacts {
   std::vector<client::FeatureLevel> features;
   // The entries at the end of `topics` that ACLs hide. No request takes their made-up names.
   MinIsrs hidden{};
-  // These brokers say that they lead no under-replicated partition. Metadata alone cannot tell a
-  // replica that a move adds from one that has fallen behind.
-  std::set<base::BrokerId> sound_leaders{};
 
   [[nodiscard]] PartitionCounts partitions() const;
   [[nodiscard]] metadata::NodeRacks racks() const;

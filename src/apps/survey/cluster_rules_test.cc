@@ -108,18 +108,6 @@ TEST(ClusterRules, MissingReplicasAreADangerBelowTheLeastNumber) {
   EXPECT_EQ(rules_of(facts), Rules{"below-min-isr"});
 }
 
-TEST(ClusterRules, AReplicaThatAMoveAddsIsNotMissing) {
-  CheckFacts facts = sound_cluster();
-  client::PartitionInfo& partition = facts.cluster.topics[0].partitions[0];
-  partition.isr = {BrokerId(1), BrokerId(2)};
-  facts.cluster.sound_leaders = {partition.leader};
-  EXPECT_EQ(rules_of(facts), Rules{});
-  EXPECT_EQ(facts.cluster.partitions().short_of_replicas, 0U);
-  EXPECT_EQ(facts.cluster.partitions().moving, 1U);
-  partition.isr = {BrokerId(1)};
-  EXPECT_EQ(rules_of(facts), Rules{"below-min-isr"});
-}
-
 TEST(ClusterRules, CopiesAreHeldAgainstTheLeastNumberInSync) {
   CheckFacts facts = sound_cluster();
   const auto with_least = [&](const char* least) {

@@ -57,7 +57,7 @@ RackFixes::RackFixes(metadata::SiteKind kind, const metadata::NodeRacks& racks,
     return inherits && has_partition_in_one_site(topic);
   });
   const PartitionCounts counts = facts.cluster.partitions();
-  if (counts.leaderless + counts.short_of_replicas + counts.moving > 0) {
+  if (counts.leaderless + counts.short_of_replicas > 0) {
     precondition_ = "when all replicas are in sync: ";
   }
 }

@@ -105,8 +105,7 @@ void unsafe_restarts(const ReplaceFacts& facts, Findings& found) {
                      .why = "Each node is down for the time of its replacement.",
                      .fix = std::move(risk.fix)});
   }
-  const PartitionCounts counts = check.cluster.partitions();
-  const std::size_t behind = counts.short_of_replicas + counts.moving;
+  const std::size_t behind = check.cluster.partitions().short_of_replicas;
   if (behind == 0) return;
   found.push_back({.gravity = Gravity::kWarning,
                    .rule = "under-replicated",

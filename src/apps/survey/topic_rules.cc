@@ -85,7 +85,6 @@ void partitions_short_of_replicas(const CheckFacts& facts, Findings& found) {
       if (partition.isr.size() >= partition.replicas.size()) continue;
       const bool refuses =
           !metadata::can_commit(metadata::spread_of(partition.isr, rack_of), minimum);
-      if (!refuses && facts.cluster.sound_leaders.contains(partition.leader)) continue;
       if (refuses && refusing.empty()) {
         const std::string shortage = metadata::rack_shortage(partition.isr, rack_of, minimum);
         if (!shortage.empty()) why = "The in-sync replicas are " + shortage + ".";

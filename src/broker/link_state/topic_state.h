@@ -313,7 +313,7 @@ struct MirrorState {
   std::int64_t kept_at = 0;
   // The settings that a link has stored only because they were defaults of another cluster. An
   // entry is "KEY=VALUE@CLUSTER-ID", with '+' for each comma of the value. It counts only while the
-  // topic has that value.
+  // topic has that value. After a leading '-', the topic has it by this cluster's equal default.
   std::vector<std::string> defaults;
   // The delete.retention.ms of a compacted source. It is set only while the mirror's own setting
   // may differ from it.

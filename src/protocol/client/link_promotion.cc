@@ -464,6 +464,7 @@ rt::Task<ClientResult<SwitchoverClaims>> switch_over(Cluster* cluster, Promotion
   claims.state_left_out = state_left_by(awaited->link, steps);
   claims.topics_unread = topics_unread_by(begun);
   claims.topics_deleted = begun.deleted;
+  claims.topics_trimmed = begun.trimmed;
   claims.topics_untrimmed = begun.untrimmed;
   claims.nothing_lost = claims.looked && claims.doubts.empty() && claims.topics_left_out.empty();
   co_return claims;

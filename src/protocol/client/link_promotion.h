@@ -47,7 +47,7 @@ struct SwitchoverLook {
   // What it would wait for while the source is fenced, apart from the lag. A topic may be empty.
   std::vector<TopicRemark> waits;
   std::vector<base::TopicName> topics_deleted;    // as in SwitchoverClaims
-  std::vector<base::TopicName> topics_trimmed;    // it would delete what the source has deleted
+  std::vector<base::TopicName> topics_trimmed;    // as in SwitchoverClaims
   std::vector<base::TopicName> topics_untrimmed;  // as in SwitchoverClaims
   std::optional<std::int64_t> lag_records;
 };
@@ -98,7 +98,9 @@ struct SwitchoverClaims {
   std::vector<base::TopicName> topics_unread;
   // They stay mirrors, because the source has deleted their topics.
   std::vector<base::TopicName> topics_deleted;
-  // They have records that the source had deleted when the command began.
+  // They had records that the source had deleted when the command began. The brokers were to
+  // delete those of the first list.
+  std::vector<base::TopicName> topics_trimmed;
   std::vector<base::TopicName> topics_untrimmed;
   // There is no doubt and no topic is left out. So each promoted topic has got every record that
   // its source held when it was fenced (Apache Kafka: when the link last looked), at the same

@@ -30,7 +30,7 @@ rt::Task<bool> writes_chosen_topic(rt::Loop* loop, const metadata::Image* image,
 
 }  // namespace
 
-rt::Task<> remove_topics_of_links(rt::Loop* loop, broker::ImagePtr image,
+rt::Task<> remove_topics_of_links(rt::Loop* loop, broker::ImagePtr image, broker::PacedLog* log,
                                   std::set<base::TopicName>* names) {
   for (const links::LinkSpec& link : links::links_in(*image)) {
     if (link.merges()) continue;
@@ -52,7 +52,12 @@ rt::Task<> remove_topics_of_links(rt::Loop* loop, broker::ImagePtr image,
         !topics.empty() && !co_await writes_chosen_topic(loop, image.get(), pattern);
     const std::vector<std::string_view> deleted = links::deleted_mirrors(*image, link.name);
     for (const base::TopicName& name : asked) {
-      if (stands_by || std::ranges::count(deleted, name.view()) > 0) names->erase(name);
+      if (!stands_by && std::ranges::count(deleted, name.view()) == 0) continue;
+      names->erase(name);
+      log->write(base::LogLevel::kInfo,
+                 "a client has asked for topic {topic}, which is not created because link {link} "
+                 "would mirror it. If clients are to write it here, run moldau topic create",
+                 {name, link.name});
     }
   }
 }

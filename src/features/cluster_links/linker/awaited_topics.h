@@ -5,12 +5,13 @@
 #include <set>
 
 #include "apis/broker_services.h"
+#include "server/paced_log.h"
 
 namespace moldau::linker {
 
 // Removes the names that a link matches, if this cluster is only a standby for that link's topics,
 // or has deleted a mirror of that name.
-rt::Task<> remove_topics_of_links(rt::Loop* loop, broker::ImagePtr image,
+rt::Task<> remove_topics_of_links(rt::Loop* loop, broker::ImagePtr image, broker::PacedLog* log,
                                   std::set<base::TopicName>* names);
 
 }  // namespace moldau::linker

@@ -8,7 +8,6 @@
 #include "base/result.h"
 #include "linker/alter_link.h"
 #include "linker/cut_failover.h"
-#include "linker/failover_groups.h"
 #include "linker/intent.h"
 #include "linker/key_file.h"
 #include "linker/left_out.h"
@@ -201,10 +200,9 @@ rt::Task<Planned<links::LinkSpec>> with_new_encryption(LocalCluster* local_clust
   co_return std::move(*link);
 }
 
-wire::ManageLinkResponse response_to(Intent intent, SwitchoverFindings findings,
-                                     std::vector<links::Remark> repeats) {
+wire::ManageLinkResponse response_to(Intent intent, SwitchoverFindings findings) {
   wire::ManageLinkResponse response;
-  response.repeats = std::move(repeats);
+  response.repeats = std::move(findings.at_start.remarks);
   response.topics = std::move(intent.topics);
   response.steps = std::move(intent.steps);
   response.read_back = std::move(findings.read_back);
@@ -240,12 +238,11 @@ rt::Task<Planned<wire::ManageLinkResponse>> carry_out_command(
   if (command == LinkCommand::kSwitchover && !findings.obstacles.empty()) {
     co_return refuse_command(findings.refusal());
   }
-  std::vector<links::Remark> repeats;
   if (command == LinkCommand::kFailover) {
     const Intent first = CO_TRY(plan_promotion(*local_cluster->broker().image(), *request, {}));
     std::vector<base::TopicName> mirrors;
     for (const links::Change& change : first.changes) mirrors.emplace_back(change.name);
-    repeats = co_await bring_groups_into_logs(local_cluster, std::move(mirrors));
+    findings.at_start = co_await bring_groups_into_logs(local_cluster, std::move(mirrors));
   }
   for (int tries = 1;; ++tries) {
     const broker::ImagePtr image = local_cluster->broker().image();
@@ -262,8 +259,7 @@ rt::Task<Planned<wire::ManageLinkResponse>> carry_out_command(
     const auto failed = std::ranges::find_if(results, [](const LocalCluster::Result& result) {
       return result.error_code != ErrorCode::kNone;
     });
-    if (failed == results.end())
-      co_return response_to(std::move(intent), std::move(findings), std::move(repeats));
+    if (failed == results.end()) co_return response_to(std::move(intent), std::move(findings));
     const bool stale = failed->error_code == ErrorCode::kInvalidUpdateVersion;
     if (stale && tries == kCommandTriesMax && !links::key_id_of(wanted).empty()) {
       co_return refuse_command(

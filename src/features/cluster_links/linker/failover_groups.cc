@@ -16,15 +16,18 @@ constexpr std::size_t kRepeatsNamedMax = 100;
 
 std::string start_text(const base::GroupId& group, const base::TopicPartition& id,
                        base::Offset copied, base::Offset start) {
-  const std::string begins = "The group " + group.value() + " begins at the first offset of " +
-                             id.topic.value() + "-" + std::to_string(id.partition.value());
-  if (copied == start) return begins + ", and may repeat records.";
-  return begins + ", and may repeat records. Its copied offset " + std::to_string(copied.value()) +
-         " points at records that this cluster does not have.";
+  const std::string lacks = copied == start
+                                ? ""
+                                : " Its copied offset " + std::to_string(copied.value()) +
+                                      " points at records that this cluster does not have.";
+  return "The group " + group.value() + " begins at the first offset of " + id.topic.value() + "-" +
+         std::to_string(id.partition.value()) + ", and may repeat records." + lacks +
+         " Start it with auto.offset.reset=earliest, or it skips records once that offset has "
+         "expired.";
 }
 
-rt::Task<std::vector<links::Remark>> raise_copied_offsets(client::Cluster* own,
-                                                          std::vector<base::TopicName> mirrors) {
+rt::Task<GroupsAtStart> raise_copied_offsets(client::Cluster* own,
+                                             std::vector<base::TopicName> mirrors) {
   std::ignore = co_await own->refresh(mirrors, own->default_deadline());
   const links::EndsByTopic starts = co_await offsets_at(own, mirrors, Edge::kStart);
   links::EndsByTopic ends = co_await offsets_at(own, mirrors, Edge::kEnd);
@@ -58,7 +61,9 @@ rt::Task<std::vector<links::Remark>> raise_copied_offsets(client::Cluster* own,
           id.topic.value() + " that this cluster does not have. Reset it to the earliest offsets.";
     }
   }
-  std::vector<links::Remark> remarks;
+  GroupsAtStart found{.time = own->loop().wall_now()};
+  for (const auto& [key, text] : texts) found.topics.insert(key.second);
+  std::vector<links::Remark>& remarks = found.remarks;
   for (auto& [key, text] : texts) {
     if (remarks.size() == kRepeatsNamedMax) {
       remarks.back().reason +=
@@ -67,20 +72,20 @@ rt::Task<std::vector<links::Remark>> raise_copied_offsets(client::Cluster* own,
     }
     remarks.push_back({.topic = key.second, .reason = std::move(text)});
   }
-  co_return remarks;
+  co_return found;
 }
 
 }  // namespace
 
-rt::Task<std::vector<links::Remark>> bring_groups_into_logs(LocalCluster* local_cluster,
-                                                            std::vector<base::TopicName> mirrors) {
+rt::Task<GroupsAtStart> bring_groups_into_logs(LocalCluster* local_cluster,
+                                               std::vector<base::TopicName> mirrors) {
   auto options = own_options(local_cluster->broker().shard(0).replicas());
-  if (!options || mirrors.empty()) co_return std::vector<links::Remark>();
+  if (!options || mirrors.empty()) co_return GroupsAtStart();
   options->patience = base::Duration(0);
   ShortLivedClient own(local_cluster->loop(), std::move(*options), kGroupsLookTimeMax);
-  std::vector<links::Remark> remarks = co_await raise_copied_offsets(own.get(), std::move(mirrors));
+  GroupsAtStart found = co_await raise_copied_offsets(own.get(), std::move(mirrors));
   co_await own.close();
-  co_return remarks;
+  co_return found;
 }
 
 }  // namespace moldau::linker

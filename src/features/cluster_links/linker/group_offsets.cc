@@ -10,6 +10,7 @@
 #include "client/find_coordinator.h"
 #include "client/group_admin.h"
 #include "linker/link_pattern.h"
+#include "links/stored_cut.h"
 #include "rt/call_all.h"
 #include "wire/leave_group_request.h"
 #include "wire/leave_group_response.h"
@@ -187,6 +188,24 @@ rt::Task<client::ClientResult<TopicErrors>> commit_group(client::Cluster* own, G
 }
 
 }  // namespace
+
+rt::Task<client::ClientResult<std::map<base::TopicName, links::OwnOffsets>>> read_own_offsets(
+    client::Cluster* own, const metadata::Image* image) {
+  const auto listed = co_await list_consumer_groups(own, nullptr);
+  const ReadOffsets here = co_await read_offsets(own, listed, OffsetReading::kOrigins);
+  CO_TRY(here.check());
+  std::map<base::TopicName, links::OwnOffsets> found;
+  for (const auto& [group, offsets] : here.offsets) {
+    for (const auto& [id, at] : offsets) {
+      if (!at.origin || at.origin->copied) continue;
+      const auto topic = links::LocalTopic::find(*image, id.topic.view());
+      if (topic && at.origin->committed_at >= links::mirror_since(*topic))
+        found[id.topic].emplace(static_cast<std::size_t>(id.partition.value()),
+                                at.committed.offset);
+    }
+  }
+  co_return found;
+}
 
 std::string group_error_text(const base::GroupId& group, wire::ErrorCode error) {
   return "group " + group.value() + ": " + wire::to_string(error);

@@ -10,6 +10,7 @@
 
 #include "client/cluster.h"
 #include "links/group_plan.h"
+#include "links/start_plan.h"
 #include "wire/offset_fetch_response.h"
 
 namespace moldau::linker {
@@ -65,6 +66,11 @@ rt::Task<client::ClientResult<Coordinators>> find_coordinators(client::Cluster* 
 rt::Task<ReadOffsets> read_offsets(client::Cluster* cluster,
                                    client::ClientResult<Coordinators> groups, OffsetReading reading,
                                    std::optional<CachedGroups> told = std::nullopt);
+
+// Reads the offsets that this cluster's consumers have committed in its mirrors, since those became
+// mirrors. They are the ones that no link has copied.
+rt::Task<client::ClientResult<std::map<base::TopicName, links::OwnOffsets>>> read_own_offsets(
+    client::Cluster* own, const metadata::Image* image);
 
 struct GroupCommit {
   base::GroupId group;

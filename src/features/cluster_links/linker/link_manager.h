@@ -92,6 +92,7 @@ class LinkManager {
   // Gives the mirrors that this round promotes their source's log start offsets, or cancels this
   // round's promotions.
   rt::Task<> take_starts(Round* round);
+  rt::Task<std::string> trim(Round* round, std::vector<const links::SourceTopic*> topics);
   [[nodiscard]] MirroredTopics mirrored(const Round& round,
                                         const std::vector<links::Switchover>& drained) const;
   // Reads the source's end offsets of former mirrors of an Apache Kafka cluster that have been made

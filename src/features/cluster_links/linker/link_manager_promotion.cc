@@ -2,7 +2,6 @@
 // commands claim afterwards.
 #include <algorithm>
 #include <chrono>
-#include <tuple>
 #include <utility>
 
 #include "linker/link_manager.h"
@@ -42,8 +41,6 @@ rt::Task<TopicErrors> trim_mirrors(client::Cluster* own, broker::ImagePtr image,
       topics.back().partitions.push_back({.partition_index = index, .offset = start});
     }
   }
-  // A link that copies no groups has not made this client learn its brokers.
-  std::ignore = co_await own->refresh({}, own->default_deadline());
   rt::CallAll<client::ClientResult<wire::DeleteRecordsResponse>> calls(own->loop());
   for (auto& [leader, request] : requests) {
     request.timeout_ms = kTrimWaitMax;
@@ -69,8 +66,31 @@ rt::Task<TopicErrors> trim_mirrors(client::Cluster* own, broker::ImagePtr image,
 
 }  // namespace
 
-rt::Task<> LinkManager::take_starts(Round* round) {
+rt::Task<std::string> LinkManager::trim(Round* round,
+                                        std::vector<const links::SourceTopic*> topics) {
+  client::Cluster* own = local_cluster_->client().get();
+  if (own == nullptr) co_return "This broker is fenced.";
+  auto offsets = co_await read_own_offsets(own, round->image.get());
+  if (!offsets) co_return "The offsets here cannot be read: " + offsets.error().message;
   links::EndsByTopic starts;
+  for (const links::SourceTopic* source : topics) {
+    const auto local = links::LocalTopic::find(*round->image, source->name.view());
+    links::StartPlan plan = links::plan_starts(link_, *local, round->reports, source->state,
+                                               source->log_starts, (*offsets)[source->name]);
+    if (!plan.starts.empty()) starts[source->name] = std::move(plan.starts);
+  }
+  std::string problem;
+  for (const auto& [name, error] : co_await trim_mirrors(own, round->image, std::move(starts))) {
+    const std::string text = "The records that the source has deleted from " + name.value() +
+                             " cannot be deleted here: " + wire::to_string(error) + ".";
+    if (wire::is_retriable(error)) problem = text;
+    if (!wire::is_retriable(error)) carrier_.note_retention(name, {text});
+  }
+  co_return problem;
+}
+
+rt::Task<> LinkManager::take_starts(Round* round) {
+  std::vector<const links::SourceTopic*> behind;
   std::string problem;
   for (const links::SourceTopic& source : round->topics) {
     const auto planned = round->plans.find(source.name);
@@ -81,20 +101,11 @@ rt::Task<> LinkManager::take_starts(Round* round) {
     if (source.log_starts.empty() || std::ranges::count(source.log_starts, base::kNoOffset) > 0)
       problem = "It waits for the source to tell its first offsets.";
     const auto local = links::LocalTopic::find(*round->image, source.name.view());
-    links::StartPlan plan =
-        links::plan_starts(link_, *local, round->reports, source.state, source.log_starts);
-    if (!plan.starts.empty()) starts[source.name] = std::move(plan.starts);
+    if (!links::plan_starts(link_, *local, round->reports, source.state, source.log_starts)
+             .starts.empty())
+      behind.push_back(&source);
   }
-  client::Cluster* own = starts.empty() ? nullptr : local_cluster_->client().get();
-  if (own == nullptr && !starts.empty()) problem = "This broker is fenced.";
-  if (problem.empty() && !starts.empty()) {
-    for (const auto& [name, error] : co_await trim_mirrors(own, round->image, std::move(starts))) {
-      const std::string text = "The records that the source has deleted from " + name.value() +
-                               " cannot be deleted here: " + wire::to_string(error) + ".";
-      if (wire::is_retriable(error)) problem = text;
-      if (!wire::is_retriable(error)) carrier_.note_retention(name, {text});
-    }
-  }
+  if (problem.empty() && !behind.empty()) problem = co_await trim(round, std::move(behind));
   for (auto& [name, planned] : round->plans) {
     if (problem.empty() || !planned.drained || planned.changes.empty()) continue;
     planned.changes.clear();

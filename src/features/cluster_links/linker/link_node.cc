@@ -31,6 +31,8 @@ constexpr base::Milliseconds64 kAbandonedAfter{3'000};
 // A mirror that is filling is looked at after this part of the time that it has taken so far.
 constexpr int kFillingLookShare = 10;
 constexpr base::Duration kFillingLookMax = std::chrono::milliseconds(500);
+// A consumer asks for its topic again and again.
+constexpr std::uint32_t kAwaitedLinesMax = 1;
 constexpr std::int64_t kCheckAgeMaxMs = 60'000;
 
 std::vector<links::LocalTopic> topics_in_transition(const metadata::Image& image) {
@@ -146,13 +148,15 @@ LinkNode::LinkNode(broker::BrokerServices& broker)
     : local_cluster_(broker, *this), scope_(broker.loop0()) {
   for (std::size_t i = 0; i < broker.shard_count(); ++i) {
     promotions_.push_back(std::make_unique<LoopPromotions>(broker.shard(i), local_cluster_));
+    awaited_logs_.emplace_back(broker.shard(i).loop(), "link", kAwaitedLinesMax);
     broker.shard(i).groups().read_copied_topics_by(&copied_topic);
   }
 }
 
 rt::Task<> LinkNode::remove_awaited_topics(broker::ApiContext* shard,
                                            std::set<base::TopicName>* names) {
-  co_await remove_topics_of_links(&shard->loop(), shard->image(), names);
+  co_await remove_topics_of_links(&shard->loop(), shard->image(),
+                                  &awaited_logs_[shard->loop().index()], names);
 }
 
 void LinkNode::image_applied() {

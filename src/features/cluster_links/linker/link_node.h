@@ -84,6 +84,7 @@ class LinkNode final : public broker::Feature, public cuts::MirroredCuts {
   rt::Signal pause_{local_cluster_.loop()};
   std::vector<std::unique_ptr<LoopLinks>> loops_;
   std::vector<std::unique_ptr<LoopPromotions>> promotions_;
+  std::vector<broker::PacedLog> awaited_logs_;  // one for each loop
   LinkRates rates_;
   MergeMemories memories_;
   // The manager of each link, by link name. Empty unless this broker manages the links.

@@ -9,10 +9,12 @@
 
 #include "apis/forward.h"
 #include "base/result.h"
+#include "linker/group_offsets.h"
 #include "linker/link_pattern.h"
 #include "linker/switchover_waits.h"
 #include "links/promotion_record.h"
 #include "links/start_plan.h"
+#include "links/stored_cut.h"
 #include "links/succession.h"
 #include "links/switchover_plan.h"
 #include "links/trim_plan.h"
@@ -289,30 +291,41 @@ std::vector<base::TopicName> leave_out_deleted(Mirrors& mirrors, const links::Se
   return deleted;
 }
 
-// `image` has the settings that the check has just copied.
-void note_logs(SwitchoverFindings& findings, const metadata::Image& image,
-               const links::LinkSpec& link, const links::Reports& reports,
-               const SourceSight& sight) {
-  for (const base::TopicName& name : findings.topics) {
-    const auto found = links::LocalTopic::find(image, name.view());
-    if (!found) continue;
-    const links::LocalTopic& topic = *found;
-    const auto leaders = reports.all_of(topic);
+rt::Task<> note_logs(LocalCluster* local_cluster, const links::LinkSpec* link,
+                     const links::Reports* reports, const SourceSight* sight,
+                     SwitchoverFindings* findings) {
+  // For the settings that the check has just copied.
+  co_await broker::catch_up(&local_cluster->broker());
+  const broker::ImagePtr image = local_cluster->broker().image();
+  std::optional<std::map<base::TopicName, links::OwnOffsets>> offsets;
+  for (const base::TopicName& name : findings->topics) {
+    const auto topic = links::LocalTopic::find(*image, name.view());
+    if (!topic) continue;
+    const auto leaders = reports->all_of(*topic);
     if (!leaders.empty() && std::ranges::all_of(leaders, &links::PartitionReport::read_back))
-      findings.read_back.push_back(name);
-    const auto starts = sight.log_starts.find(name);
-    if (starts == sight.log_starts.end()) continue;
-    const links::StartPlan plan =
-        links::plan_starts(link, topic, reports,
-                           links::read_state(sight.source.topics.at(name).linked), starts->second);
-    if (plan.deletes) findings.trimmed.push_back(name);
-    if (plan.keeps) findings.untrimmed.push_back(name);
+      findings->read_back.push_back(name);
+    const auto starts = sight->log_starts.find(name);
+    if (starts == sight->log_starts.end()) continue;
+    const links::TopicState source = links::read_state(sight->source.topics.at(name).linked);
+    links::StartPlan plan = links::plan_starts(*link, *topic, *reports, source, starts->second);
+    if (client::Cluster* own = local_cluster->client().get(); plan.deletes && own && !offsets) {
+      auto read = co_await read_own_offsets(own, image.get());
+      if (!read)
+        findings->waits.push_back(
+            {.reason = "The offsets here cannot be read: " + read.error().message});
+      offsets = std::move(read).value_or(std::map<base::TopicName, links::OwnOffsets>());
+    }
+    if (offsets)
+      plan = links::plan_starts(*link, *topic, *reports, source, starts->second, (*offsets)[name]);
+    if (plan.deletes) findings->trimmed.push_back(name);
+    if (plan.keeps) findings->untrimmed.push_back(name);
   }
 }
 
 std::optional<links::Change> begin_failover(const metadata::Image& image,
                                             const links::LocalTopic& topic,
-                                            const wire::ManageLinkRequest& request) {
+                                            const wire::ManageLinkRequest& request,
+                                            const GroupsAtStart& groups) {
   const links::Trim::Stage stage = links::trim_stage(topic);
   // Until a side topic is there, the failover can still give up its cut.
   const bool may_turn = stage == links::Trim::Stage::kFinding ||
@@ -332,6 +345,8 @@ std::optional<links::Change> begin_failover(const metadata::Image& image,
   // Who has deleted the link may want no more than a writable copy.
   if (begins && !links::find_link(image, request.name)) next.history.spared.push_back(topic.term());
   if (request.takes_over) next.history.spared.clear();
+  if (begins && groups.topics.contains(topic.topic().name))
+    links::pause_for_restart(next, topic, groups.time);
   if (next == topic.stored()) return std::nullopt;
   // By the step the command knows which brokers have heard of it.
   if (next.step == topic.step()) ++next.step;
@@ -407,10 +422,9 @@ rt::Task<Planned<SwitchoverFindings>> look_before_switchover(
   if (!sight && (fences || checks)) co_return std::unexpected(std::move(sight.error()));
   if (!sight) co_return findings;
   const links::Reports reports = co_await check_here(local_cluster, &link, &mirrors);
-  co_await broker::catch_up(&local_cluster->broker());
-  note_logs(findings, *local_cluster->broker().image(), link, reports, *sight);
-  const links::LinkNote* note = reports.note_of(link.name, link.get(links::kLinkIdSetting));
   findings.waits = std::move(sight->waits);
+  co_await note_logs(local_cluster, &link, &reports, &*sight, &findings);
+  const links::LinkNote* note = reports.note_of(link.name, link.get(links::kLinkIdSetting));
   if (checks)
     std::ranges::move(waits_here(mirrors, reports, note), std::back_inserter(findings.waits));
   const auto told = links::describe_link(*image, link, reports, {});
@@ -448,9 +462,10 @@ Planned<Intent> plan_promotion(const metadata::Image& image, const wire::ManageL
       return refuse_command("The topic " + topic.name() +
                             " is being promoted as a copy; try again when it is promoted.");
     }
-    std::optional<links::Change> change = command == wire::LinkCommand::kFailover
-                                              ? begin_failover(image, topic, request)
-                                              : first_step(topic, command, findings);
+    std::optional<links::Change> change =
+        command == wire::LinkCommand::kFailover
+            ? begin_failover(image, topic, request, findings.at_start)
+            : first_step(topic, command, findings);
     if (!change && command == wire::LinkCommand::kCancelSwitchover) continue;
     intent.topics.push_back(topic.topic().name);
     intent.steps.push_back(topic.step() + (change ? 1 : 0));

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "linker/failover_groups.h"
 #include "linker/intent.h"
 #include "linker/local_cluster.h"
 #include "links/switchover_check.h"
@@ -36,6 +37,8 @@ struct SwitchoverFindings {
   // For a source that cannot be made to reject writes (Apache Kafka), the end offsets of its
   // topics. The checks saw that these offsets did not move.
   links::EndsByTopic quiet;
+  // The only finding of a failover.
+  GroupsAtStart at_start;
   // The id of the switchover. It is stored in each topic that enters the phase links::Draining, so
   // that these topics are promoted together.
   std::string id;
@@ -55,8 +58,7 @@ rt::Task<Planned<SwitchoverFindings>> look_before_switchover(
 rt::Task<config::Values> look_for_copies(LocalCluster* local_cluster, const links::LinkSpec* link,
                                          client::ClusterOptions options);
 
-// Returns the metadata changes that begin or cancel a promotion. `findings` is used only for a
-// switchover and its dry run.
+// Returns the metadata changes that begin or cancel a promotion.
 [[nodiscard]] Planned<Intent> plan_promotion(const metadata::Image& image,
                                              const wire::ManageLinkRequest& request,
                                              const SwitchoverFindings& findings);

@@ -1,14 +1,19 @@
 #include "linker/switchover_waits.h"
 
+#include <algorithm>
+#include <chrono>
 #include <set>
 #include <utility>
 
 #include "linker/complete_listing.h"
 #include "linker/group_offsets.h"
+#include "rt/sleep.h"
 
 namespace moldau::linker {
 namespace {
 
+// A healthy job has ended its transaction by then.
+constexpr base::Duration kSecondLookAfter = std::chrono::seconds(1);
 constexpr const char* kEndTransaction =
     " If its producer is gone, find it with moldau txn list at the source, and end it with moldau "
     "txn abort.";
@@ -43,11 +48,9 @@ std::string wait_for_mirror(const links::LocalTopic& mirror, const links::Report
   return {};
 }
 
-}  // namespace
-
-rt::Task<std::vector<links::Remark>> waits_at_source(client::Cluster* source,
-                                                     std::vector<base::TopicName> topics,
-                                                     std::string groups) {
+rt::Task<std::vector<links::Remark>> look_at_source(client::Cluster* source,
+                                                    std::vector<base::TopicName> topics,
+                                                    std::string groups) {
   std::vector<links::Remark> waits;
   // In this order, a transaction that begins in between is not named.
   links::EndsByTopic ends = co_await offsets_at(source, topics, Edge::kEnd);
@@ -73,6 +76,21 @@ rt::Task<std::vector<links::Remark>> waits_at_source(client::Cluster* source,
                                  kEndTransaction});
     }
   }
+  co_return waits;
+}
+
+}  // namespace
+
+rt::Task<std::vector<links::Remark>> waits_at_source(client::Cluster* source,
+                                                     std::vector<base::TopicName> topics,
+                                                     std::string groups) {
+  std::vector<links::Remark> first = co_await look_at_source(source, topics, groups);
+  if (first.empty()) co_return first;
+  co_await rt::sleep_for(source->loop(), kSecondLookAfter, source->token());
+  std::vector<links::Remark> waits =
+      co_await look_at_source(source, std::move(topics), std::move(groups));
+  std::erase_if(waits,
+                [&](const links::Remark& one) { return std::ranges::count(first, one) == 0; });
   co_return waits;
 }
 

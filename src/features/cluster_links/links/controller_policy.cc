@@ -11,9 +11,11 @@
 #include "config/term_epochs.h"
 #include "config/topic_config.h"
 #include "link_state/linked_topic.h"
+#include "link_state/state_texts.h"
 #include "links/link_spec.h"
 #include "links/plan.h"
 #include "metadata/moldau_version.h"
+#include "wire/link_commands.h"
 #include "wire/link_stops.h"
 
 namespace moldau::links {
@@ -135,6 +137,48 @@ bool ends_linked_compaction(const metadata::Image& image, const config::Layers& 
          !config::resolve_topic(layers, next).cleanup_compact;
 }
 
+bool keeps_less_than(const config::TopicConfig& after, const config::TopicConfig& before) {
+  const auto limit = [](std::int64_t value) { return value < 0 ? INT64_MAX : value; };
+  return after.cleanup_delete &&
+         (!before.cleanup_delete ||
+          limit(after.retention_time.count()) < limit(before.retention_time.count()) ||
+          limit(after.retention_bytes) < limit(before.retention_bytes));
+}
+
+// The former writer may be away after a failover, and have the last copy of what a shorter
+// retention deletes here meanwhile. A switchover back would take that for a trim, unless the topic
+// forgets its first log start offsets (start_plan.h).
+void note_shorter_retention(const metadata::Image& image, const config::Layers& layers,
+                            const wire::ConfigRecord& setting, StoredKeys& keys) {
+  const bool of_topic = setting.resource_type == kOfTopic;
+  const bool of_brokers =
+      setting.resource_type == std::to_underlying(metadata::ResourceType::kBroker) &&
+      setting.resource_name.empty();
+  if ((!of_topic && !of_brokers) || config::is_link_key(setting.name) ||
+      (!setting.name.contains("retention.") && !setting.name.ends_with("cleanup.policy"))) {
+    return;
+  }
+  const Change change{.settings = {{.name = setting.name, .value = setting.value}}};
+  config::Layers next = layers;
+  if (of_brokers)
+    next.set_dynamic({},
+                     settings_after(image.configs(metadata::ResourceType::kBroker, ""), change));
+  std::vector<LocalTopic> topics = of_brokers ? linked_topics(image) : std::vector<LocalTopic>();
+  if (const auto one = LocalTopic::find(image, setting.resource_name)) topics.push_back(*one);
+  for (const LocalTopic& topic : topics) {
+    if (topic.state() != config::LinkState::kOpen || topic.get(texts::kLogStartsKey).empty())
+      continue;
+    const std::optional<Promotion>& promotion = topic.stored().history.promotion;
+    if (!promotion || promotion->command != std::to_underlying(wire::LinkCommand::kFailover))
+      continue;
+    const config::Values& own = topic.settings();
+    if (keeps_less_than(config::resolve_topic(next, of_topic ? settings_after(own, change) : own),
+                        config::resolve_topic(layers, own))) {
+      keys.push_back(stored_key(kOfTopic, topic.name(), texts::kLogStartsKey));
+    }
+  }
+}
+
 void add_forked_ids(std::vector<base::TopicId>& list, const std::vector<base::TopicId>& ids) {
   for (const base::TopicId& id : ids) {
     if (id.is_zero() || std::ranges::count(list, id) > 0) continue;
@@ -185,6 +229,7 @@ class ControllerPolicy final : public controller::LinkPolicy {
     std::vector<LocalTopic> deleted;
     for (const metadata::Record& record : records) {
       const auto* setting = std::get_if<wire::ConfigRecord>(&record.record);
+      if (setting != nullptr) note_shorter_retention(image, layers, *setting, notes);
       if (const auto* removal = std::get_if<wire::RemoveTopicRecord>(&record.record)) {
         const LocalTopic topic(image, *image.topic(removal->topic_id));
         if (has_state(topic.settings())) deleted.push_back(topic);

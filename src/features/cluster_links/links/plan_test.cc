@@ -336,6 +336,11 @@ TEST_F(LinkPlan, ASwitchoverTakesOnlyAStartThatHasRisenWhileTheSourceWrote) {
   EXPECT_TRUE(planned().keeps && planned().starts.empty());
   history.log_starts.held = {Offset(3)};
   EXPECT_TRUE(planned().deletes && !planned().keeps);
+  // A group that the log start has already passed holds nothing back.
+  report(10, 10, 3, 1);
+  const StartPlan held = plan_starts(link_, local(), reports_, source_.state, {Offset(4)},
+                                     {{0, Offset(0)}, {0, Offset(2)}});
+  EXPECT_TRUE(held.keeps && held.starts == Offsets{Offset(2)});
   put("cleanup.policy", "compact");
   EXPECT_TRUE(planned().keeps && planned().starts.empty());
 }

@@ -113,6 +113,8 @@ void note_defaults(TopicState& next, const config::Values& after, const config::
       origin = origin_of_default(next, key, value);
     } else if (source.settings.contains(key) && !source.defaulted.contains(key)) {
       origin = origin_of_default(source.state, key, value);
+    } else if (auto first = origin_of_default(source.state, "-" + key, value)) {
+      origin = std::move(first);
     }
     if (origin) entries.push_back(default_entry(key, value) + *origin);
   }
@@ -261,16 +263,23 @@ void take_settings(Change& change, TopicState& next, const Situation& situation,
 void drop_copied_defaults(Change& change, TopicState& next, const Situation& situation,
                           const LocalTopic& mirror) {
   if (situation.defaults.empty()) return;
-  config::Values left = mirror.settings();
+  std::vector<std::string> entries;
   for (const auto& [key, value] : mirror.settings()) {
     const auto origin = origin_of_default(next, key, value);
-    if (origin &&
-        (origin == situation.cluster_id || value == setting_in(situation.defaults, key))) {
+    if (!origin) continue;
+    const std::string own = setting_in(situation.defaults, key);
+    // A cluster that was set up again under its old id has not written this topic.
+    const bool returns = origin == situation.cluster_id && next.mirror.since;
+    if (value == own || (returns && key != "cleanup.policy" && !keeps_less(key, own, value))) {
       set(change, key, std::nullopt);
-      left.erase(key);
+      // The way back must still know whose default it was.
+      if (origin != situation.cluster_id)
+        entries.push_back("-" + default_entry(key, value) + *origin);
+    } else {
+      entries.push_back(default_entry(key, value) + *origin);
     }
   }
-  note_defaults(next, left, {}, {});
+  next.mirror.defaults = std::move(entries);
 }
 
 bool has_own_retention(const LinkSpec& link, const LocalTopic& mirror) {

@@ -31,7 +31,8 @@ inline constexpr std::string_view kNotShortened =
 void take_settings(Change& change, TopicState& next, const Situation& situation,
                    const LinkSpec& link, const LocalTopic* mirror, const SourceTopic& source);
 // Removes, at a promotion, the configs that the mirror has only as copies of defaults, if this
-// cluster's default is the same or is the original. The topic then follows this cluster's defaults.
+// cluster's default is the same, or is the original and keeps no less. The topic then follows this
+// cluster's defaults.
 void drop_copied_defaults(Change& change, TopicState& next, const Situation& situation,
                           const LocalTopic& mirror);
 // Reports whether the mirror may have kept records for longer than its source, on purpose.

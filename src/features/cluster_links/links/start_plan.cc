@@ -29,7 +29,7 @@ base::Offset first_copied(const PartitionReport& report, const CopyNote& note) {
 }
 
 StartPlan plan_starts(const LinkSpec& link, const LocalTopic& mirror, const Reports& reports,
-                      const TopicState& source, const Offsets& log_starts) {
+                      const TopicState& source, const Offsets& log_starts, const OwnOffsets& own) {
   const std::optional<Offsets> first = first_starts_of(source);
   const std::string_view policy = mirror.get("cleanup.policy");
   const bool follows = first && !has_own_retention(link, mirror) &&
@@ -43,11 +43,16 @@ StartPlan plan_starts(const LinkSpec& link, const LocalTopic& mirror, const Repo
       continue;
     }
     const bool takes = follows && log_starts[i] > offset_at(*first, i);
-    if (log_starts[i] > first_copied(*report, notes[i].note))
-      (takes ? plan.deletes : plan.keeps) = true;
-    if (!takes) continue;
+    base::Offset start = takes ? log_starts[i] : report->log_start;
+    for (auto [at, end] = own.equal_range(i); at != end; ++at) {
+      if (at->second >= report->log_start) start = std::min(start, at->second);
+    }
+    const base::Offset oldest = first_copied(*report, notes[i].note);
+    plan.deletes = plan.deletes || start > oldest;
+    plan.keeps = plan.keeps || log_starts[i] > std::max(start, oldest);
+    if (start == report->log_start) continue;
     plan.starts.resize(mirror.partitions(), base::kNoOffset);
-    plan.starts[i] = log_starts[i];
+    plan.starts[i] = start;
   }
   return plan;
 }

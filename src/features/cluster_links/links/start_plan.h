@@ -2,6 +2,9 @@
 // a trim does not come undone when the writes move. The code does no I/O and runs on any loop.
 #pragma once
 
+#include <cstddef>
+#include <map>
+
 #include "links/partition_state.h"
 #include "links/plan.h"
 
@@ -20,9 +23,13 @@ struct StartPlan {
   bool keeps = false;
 };
 
-// `source` is the state of the source topic, and `log_starts` has its log start offsets.
+// By partition, the offsets that this cluster's own consumers have committed in a mirror.
+using OwnOffsets = std::multimap<std::size_t, base::Offset>;
+
+// `source` is the state of the source topic, and `log_starts` has its log start offsets. No start
+// passes one of `own`, where auto.offset.reset could make its group skip all records.
 [[nodiscard]] StartPlan plan_starts(const LinkSpec& link, const LocalTopic& mirror,
                                     const Reports& reports, const TopicState& source,
-                                    const Offsets& log_starts);
+                                    const Offsets& log_starts, const OwnOffsets& own = {});
 
 }  // namespace moldau::links

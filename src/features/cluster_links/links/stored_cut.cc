@@ -226,9 +226,21 @@ void end_retention_pause(Change& change, const metadata::Image& image, const Loc
                          base::Timestamp now) {
   if (const auto time = cut_time_of(image, topic)) {
     TopicState next = topic.stored();
-    next.history.pause = {.from = set_back(*time, next.history.pause), .until = now};
+    RetentionPause& pause = next.history.pause;
+    const bool goes_on = pause.from <= now && pause.until > now;
+    pause = {
+        .from = std::min(set_back(*time, pause), goes_on ? pause.from : base::Timestamp(INT64_MAX)),
+        .until = goes_on ? pause.until : now};
     topic.write(change, next);
   }
+}
+
+void pause_for_restart(TopicState& next, const LocalTopic& topic, base::Timestamp now) {
+  constexpr std::int64_t kRestartPauseMaxMs = 3'600'000;
+  const std::int64_t retention = base::parse_integer(topic.get("retention.ms")).value_or(INT64_MAX);
+  if (retention <= 0) return;
+  next.history.pause = {.from = set_back(now, next.history.pause),
+                        .until = now + std::min(retention, kRestartPauseMaxMs)};
 }
 
 std::optional<Change> make_up_for_hold(const LocalTopic& topic, base::Milliseconds64 retention,

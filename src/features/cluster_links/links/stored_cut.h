@@ -123,6 +123,9 @@ using TopicCuts = std::map<std::string, TopicCut, std::less<>>;
 // beyond the cut.
 void end_retention_pause(Change& change, const metadata::Image& image, const LocalTopic& topic,
                          base::Timestamp now);
+// Stops the topic's retention.ms for an hour from `now`, or for one retention if that is shorter. A
+// group that begins at the log start offset would otherwise be out of range at the next expiry.
+void pause_for_restart(TopicState& next, const LocalTopic& topic, base::Timestamp now);
 // Returns a change that keeps the time from `since` to `now` from counting towards retention.ms. In
 // that time consumers could not read the mirror's records beyond its stored cut, and they are to
 // get the full `retention` time for them. Store the change before a newer cut replaces the stored

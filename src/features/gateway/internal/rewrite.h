@@ -2,8 +2,6 @@
 // the connection.
 #pragma once
 
-#include <cstdint>
-
 #include "gateway/internal/view.h"
 #include "server/request.h"
 #include "tunnel/tunnels.h"
@@ -20,7 +18,8 @@ struct Sight {
   ApiContext* shard;
   const tunnel::Tunnels* tunnels;
   View view;
-  std::int16_t api_version;
+  // False if the single view may name no other replica than its one node.
+  bool shows_followers;
 };
 
 using Rewrite = Answer (*)(const Sight& sight, const RequestContext& context, Answer original);

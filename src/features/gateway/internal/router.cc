@@ -120,6 +120,8 @@ void Router::hear_introduction(const Request& request) {
   const bool known = version >= 0 && version <= wire::ApiVersionsRequest::kStableVersion;
   if (!known || !decode(told, version, in) || told.client_software_name.empty()) return;
   copes_ = copes_with_real_view(told.client_software_name, told.client_software_version);
+  bears_unlisted_ =
+      bears_unlisted_replicas(told.client_software_name, told.client_software_version);
   intended_ = told.node_id;
 }
 
@@ -127,10 +129,15 @@ rt::Task<Answer> Router::serve_through_view(Request request) {
   if (request.context.api_key == wire::ApiKey::kApiVersions) hear_introduction(request);
   const RequestContext context = request.context;
   Answer original = co_await shard_->serve_request(std::move(request));
+  const tunnel::Opening* edge = context.relayed;
+  // Clients of version 0 look every replica up in the list of brokers.
+  const bool shows_followers =
+      context.api_version > 0 && bears_unlisted_ &&
+      (edge == nullptr || bears_unlisted_replicas(edge->software_name, edge->software_version));
   const Sight sight{.shard = shard_,
                     .tunnels = tunnels_,
                     .view = view(context),
-                    .api_version = context.api_version};
+                    .shows_followers = shows_followers};
   co_return rewrite_of(context.api_key)(sight, context, std::move(original));
 }
 

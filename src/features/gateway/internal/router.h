@@ -69,6 +69,7 @@ class Router {
   ShareSessions share_sessions_;
   // As the client has told in ApiVersions.
   std::optional<bool> copes_;
+  bool bears_unlisted_ = true;
   base::BrokerId intended_ = base::kNoBroker;
   bool given_up_ = false;
 };

@@ -56,11 +56,11 @@ void show_partition(const View& view, PartitionEntry& partition) {
   }
 }
 
-// Clients of version 0 look every replica up in the list of brokers.
 void leave_out_followers(wire::MetadataResponse::MetadataResponsePartition& partition) {
   for (auto* ids : {&partition.replica_nodes, &partition.isr_nodes}) {
     if (!ids->empty()) *ids = {kVirtualNode};
   }
+  partition.offline_replicas.clear();
 }
 
 void show(const Sight& sight, wire::MetadataResponse& response) {
@@ -71,7 +71,7 @@ void show(const Sight& sight, wire::MetadataResponse& response) {
   for (auto& topic : response.topics) {
     for (auto& partition : topic.partitions) {
       show_partition(view, partition);
-      if (sight.api_version == 0) leave_out_followers(partition);
+      if (!sight.shows_followers) leave_out_followers(partition);
     }
   }
 }
@@ -135,6 +135,13 @@ bool copes_with_real_view(std::string_view software, std::string_view version) {
   const ClientSoftware told = client_software(software, version);
   const auto* good = std::ranges::find(kGoodSoftware, told.name, &GoodSoftware::name);
   return good != kGoodSoftware.end() && told.release >= good->since;
+}
+
+// These bindings of librdkafka read through a null pointer when they describe such a topic.
+bool bears_unlisted_replicas(std::string_view software, std::string_view version) {
+  const std::pair<int, int> release = client_software(software, version).release;
+  return (software != "confluent-kafka-python" || release != std::pair(2, 3)) &&
+         (software != "confluent-kafka-javascript" || release >= std::pair(1, 9));
 }
 
 bool needs_real_view(std::string_view client_id) {

@@ -21,6 +21,8 @@ inline constexpr base::BrokerId kVirtualNode{1'000'000'000};
 
 // Whether a client that names itself so in ApiVersions keeps brokers apart that share an address.
 [[nodiscard]] bool copes_with_real_view(std::string_view software, std::string_view version);
+// Whether such a client survives a replica's id that is not in the list of brokers.
+[[nodiscard]] bool bears_unlisted_replicas(std::string_view software, std::string_view version);
 // Whether the client id is that of a program which cannot do its work without the list of brokers.
 [[nodiscard]] bool needs_real_view(std::string_view client_id);
 
