@@ -58,7 +58,10 @@ rt::Task<> look(Partition& partition, PartitionSnapshot& seen) {
   seen.log_start = log->log_start_offset();
   seen.log_end = log->end_offset();
   if (seen.leads) {
-    seen.high_watermark = std::max(seen.log_start, partition.readable_end(false));
+    // After a crash a new leader's may be below what consumers have read.
+    seen.high_watermark = partition.replica()->high_watermark_lags()
+                              ? seen.log_end
+                              : std::max(seen.log_start, partition.readable_end(false));
     seen.unstable_offsets = partition.readable_end(false) - partition.readable_end(true);
   } else if (const auto lag = partition.as_follower().lag()) {
     seen.follows = partition.replica()->leader();

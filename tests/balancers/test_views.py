@@ -117,6 +117,24 @@ def test_a_manager_of_topics_reads_what_it_has_asked_for(folder):
                        f"{client_id} sees {listed}")
 
 
+def test_a_relayed_request_counts_once(folder):
+    def counted():
+        lines = [line.rpartition(" ") for node in cluster
+                 for line in node.get("/metrics")[1].splitlines()]
+        return [sum(float(value) for name, _, value in lines
+                    if name == f"kafka_network_requestmetrics_{series}")
+                for series in ('requests_total{request="DeleteRecords"}',
+                               'errors_total{request="DeleteRecords",error="OFFSET_OUT_OF_RANGE"}')]
+
+    with behind_one_address(folder) as (cluster, ports):
+        create(ports[0], (), "far", places=[[2]])
+        cluster.wait_for_full_isr("far")
+        for port in ports:
+            ask(port, (), "DeleteRecords", 1, name="far", partition_index=0, offset=5)
+        cluster.wait("both are counted", lambda: counted()[0] >= 2)
+        expect(counted() == [2, 2], counted())
+
+
 def groups_of_each_broker(port, software):
     """As kafka_exporter asks. None while a coordinator loads or cannot be reached."""
     responses = [ask(port, software, "ListGroups", 2)

@@ -40,9 +40,9 @@ struct TrafficMetric {
 };
 
 constexpr TrafficMetric kTrafficMetrics[] = {
-    {"messagesin", "Records from producers and coordinators",
+    {"messagesin", "Records from producers, coordinators and links",
      [](const Traffic& t) { return t.appended_records + t.own_records; }},
-    {"bytesin", "Bytes from producers and coordinators",
+    {"bytesin", "Bytes from producers, coordinators and links",
      [](const Traffic& t) { return t.appended_bytes + t.own_bytes; }},
     {"bytesout", "Bytes sent to consumers", [](const Traffic& t) { return t.read_bytes; }},
     {"bytesrejected", "Bytes of batches that were too large",
@@ -479,11 +479,12 @@ void kafka_requests(MetricsText& text, const broker::Admin& admin, const NodeMet
   for (const ShardSnapshot& shard : metrics.node.shards) total += shard.requests;
   kafka_errors(text, admin, total);
   for (const std::string& metric : counter_names("kafka_network_requestmetrics_requests")) {
-    text.describe(metric, "counter",
-                  "Requests that got a response. A fetch counts as Fetch, and as FetchConsumer or "
-                  "FetchFollower.");
+    text.describe(
+        metric, "counter",
+        "Requests that got a response. A fetch counts as Fetch, and as FetchConsumer or "
+        "FetchFollower. A relayed request counts at the broker that its client has reached.");
     for_each_request(admin, total, [&](std::string_view name, const broker::ApiStats& api) {
-      text.value(metric, {{"request", name}}, static_cast<double>(api.total.count()));
+      text.value(metric, {{"request", name}}, static_cast<double>(api.total.count() - api.relayed));
     });
   }
   for (const TimesMetric& metric : kTimesMetrics) {

@@ -729,7 +729,9 @@ std::optional<storage::ReadRequest> Partition::check_read_terms(const ReadTerms&
 
 void Partition::count_refused_append(const ProduceOutcome& outcome, std::size_t bytes) {
   for (Traffic* traffic : {traffic_.get(), &replicas_->traffic()}) {
-    traffic->count_refused_append(outcome.error, bytes, outcome.base_offset != base::kNoOffset);
+    traffic->count_refused_append(
+        outcome.error, bytes,
+        outcome.base_offset != base::kNoOffset || outcome.by_transaction_check);
   }
 }
 

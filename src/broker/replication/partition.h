@@ -63,6 +63,7 @@ struct ProduceOutcome {
   base::Offset log_start_offset{-1};
   base::BrokerId leader{-1};  // with kNotLeaderOrFollower: where to go instead (KIP-951)
   base::LeaderEpoch leader_epoch{-1};
+  bool by_transaction_check = false;  // the error is that check's, and no append was tried
 };
 
 enum class SequenceVerdict : std::uint8_t;

@@ -17,9 +17,12 @@ ProduceOutcome Partition::Copies::append(std::vector<record::StoredBatch> batche
   ProduceOutcome outcome;
   if (!partition_->may_append({}, outcome)) return outcome;
   base::Timestamp latest(-1);
+  Traffic copied{.appends = batches.size()};
   for (record::StoredBatch& batch : batches) {
     batch.header.partition_leader_epoch = partition_->core().leader_epoch();
     latest = std::max(latest, batch.header.max_timestamp);
+    copied.own_bytes += batch.size();
+    copied.own_records += static_cast<std::uint64_t>(batch.header.record_count);
   }
   const auto info = partition_->log_->append_as_follower(std::move(batches));
   if (!info) {
@@ -28,6 +31,8 @@ ProduceOutcome Partition::Copies::append(std::vector<record::StoredBatch> batche
     partition_->recovery_.repair.append_failed(info.error());
     return outcome;
   }
+  *partition_->traffic_ += copied;
+  partition_->replicas_->traffic() += copied;
   partition_->policy_->copied(latest);
   partition_->apply(partition_->core().step(replica::Appended{partition_->log_->end_offset()},
                                             partition_->now()));

@@ -425,6 +425,7 @@ void ClientConnection::finish(RequestSlot& slot) {
   slot.request.is_follower_fetch =
       api.serves_followers() &&
       (slot.answer.to_follower || listener_->kind == ListenerKind::kController);
+  slot.request.is_relayed = stream_ != nullptr && stream_->opening().hops > 0;
   slot.request.committing = slot.answer.committing;
   slot.request.waiting = api.waits_for_others(listener_->kind)
                              ? slot.request.ready - slot.request.began
@@ -435,7 +436,7 @@ void ClientConnection::finish(RequestSlot& slot) {
   ApiStats& stats = processor_->stats().of(api.key);
   stats.charged_bytes += slot.share.charged_bytes() + slot.estimate.bytes;
   slot.share.release();
-  if (!slot.answer.errors.empty()) stats.errors += slot.answer.errors;
+  if (!slot.answer.errors.empty() && !slot.request.is_relayed) stats.errors += slot.answer.errors;
   if (slot.answer.throttle.count() > 0) {
     stats.count_throttled(slot.answer.throttle);
     muted_until_ = std::max(muted_until_, processor_->loop().now() + slot.answer.throttle);

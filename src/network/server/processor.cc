@@ -291,6 +291,7 @@ void Processor::count_request(const ServedRequest& request, const PhaseTimes& ph
                               const rt::Endpoint& peer) {
   ApiStats& api = stats_.of(request.api_key);
   api.count(phases);
+  if (request.is_relayed) ++api.relayed;
   if (request.is_follower_fetch) stats_.follower_fetches.count(phases);
   if (!slow_requests_.is_slow(phases, request.waiting)) return;
   ++api.slow;

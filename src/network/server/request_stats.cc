@@ -3,15 +3,12 @@
 namespace moldau::broker {
 namespace {
 
-// Kafka counts a request as failed only for an error that its broker does not expect. Those of
-// transactions' checks come before it counts.
+// Kafka counts a request as failed only for an error that its broker does not expect.
 bool is_failed_append(wire::ErrorCode error) {
   using enum wire::ErrorCode;
   return error != kUnknownTopicOrPartition && error != kNotLeaderOrFollower &&
          error != kMessageTooLarge && error != kRecordListTooLarge && error != kCorruptMessage &&
-         error != kKafkaStorageError && error != kRequestTimedOut &&
-         error != kConcurrentTransactions && error != kCoordinatorLoadInProgress &&
-         error != kCoordinatorNotAvailable && error != kNotCoordinator;
+         error != kKafkaStorageError && error != kRequestTimedOut;
 }
 
 bool is_failed_read(wire::ErrorCode error) {
@@ -25,9 +22,10 @@ bool is_failed_read(wire::ErrorCode error) {
 
 }  // namespace
 
-void Traffic::count_refused_append(wire::ErrorCode error, std::size_t bytes, bool is_in_log) {
+void Traffic::count_refused_append(wire::ErrorCode error, std::size_t bytes,
+                                   bool is_no_failed_append) {
   ++appends_refused;
-  if (is_in_log) return;
+  if (is_no_failed_append) return;
   ++appends;
   if (is_failed_append(error)) ++appends_failed;
   if (error == wire::ErrorCode::kMessageTooLarge) rejected_bytes += bytes;
@@ -52,6 +50,7 @@ Traffic& Traffic::operator+=(const Traffic& other) {
 
 ApiStats& ApiStats::operator+=(const ApiStats& other) {
   slow += other.slow;
+  relayed += other.relayed;
   throttled += other.throttled;
   throttle_time += other.throttle_time;
   charged_bytes += other.charged_bytes;

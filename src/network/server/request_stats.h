@@ -26,7 +26,7 @@ struct Traffic {
   std::uint64_t appends_refused = 0;
   std::uint64_t appends_failed = 0;  // of these: what Kafka counts as a failed request
   std::uint64_t rejected_bytes = 0;  // of batches that were too large
-  std::uint64_t own_bytes = 0;       // this and the next: of coordinators, and markers
+  std::uint64_t own_bytes = 0;       // this and the next: of coordinators and links, and markers
   std::uint64_t own_records = 0;
   std::uint64_t reads = 0;  // of followers too
   std::uint64_t read_bytes = 0;
@@ -43,8 +43,8 @@ struct Traffic {
     appended_bytes += bytes;
     appended_records += records;
   }
-  // `is_in_log`: count_append() has had the batch, and its replication has failed.
-  void count_refused_append(wire::ErrorCode error, std::size_t bytes, bool is_in_log);
+  // `is_no_failed_append`: the error has come before the append, or from the batch's replication.
+  void count_refused_append(wire::ErrorCode error, std::size_t bytes, bool is_no_failed_append);
   void count_read(std::size_t bytes, wire::ErrorCode error, bool of_follower) {
     ++reads;
     (of_follower ? replicated_out_bytes : read_bytes) += bytes;
@@ -78,6 +78,7 @@ using PhaseTimes = std::array<base::Duration, kPhases>;
 struct ApiStats {
   wire::ApiKey key{};
   std::uint64_t slow = 0;       // longer than moldau.slow.request.ms
+  std::uint64_t relayed = 0;    // by another broker, which counts them too
   std::uint64_t throttled = 0;  // after which the connection had to pause, and for how long
   base::Duration throttle_time{0};
   std::uint64_t charged_bytes = 0;  // before their handlers ran

@@ -26,6 +26,7 @@ struct ServedRequest {
   wire::ApiKey api_key{};
   std::int16_t api_version = 0;
   bool is_follower_fetch = false;  // known once it is ready
+  bool is_relayed = false;         // another broker has had it from the client
   base::CorrelationId correlation_id;
   std::string client_id;
   base::Instant arrived;

@@ -56,6 +56,7 @@ void refuse_claim(wire::ErrorCode error, const TxnClaim& claim, const Partition&
                   ProduceOutcome& outcome) {
   using wire::ErrorCode;
   outcome.error = error;
+  outcome.by_transaction_check = true;
   if (error == ErrorCode::kNetworkException || error == ErrorCode::kCoordinatorLoadInProgress ||
       error == ErrorCode::kCoordinatorNotAvailable || error == ErrorCode::kNotCoordinator ||
       (error == ErrorCode::kConcurrentTransactions && !claim.add)) {

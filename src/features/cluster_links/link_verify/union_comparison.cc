@@ -33,7 +33,11 @@ std::optional<Side> UnionComparison::next() const {
 
 void UnionComparison::add(Side side, const std::vector<Digest>& digests, Extent read) {
   Log& log = of_side(logs_, side);
-  if (read.start > log.read.end) ++log.deletions;
+  if (read.start > log.read.end) {
+    ++log.deletions;
+    log.kept_since.reset();
+  }
+  if (!log.kept_since && !digests.empty()) log.kept_since = digests.front().time;
   log.read = read;
   for (const Digest& digest : digests) {
     if (side == Side::kCopy && digest.offset >= terms_.copy_end) break;
@@ -81,7 +85,9 @@ void UnionComparison::judge(base::ProducerId id, Origin& origin, Side lacking) c
   const Log& log = of_side(logs_, lacking);
   const bool in_copy = lacking == Side::kCopy;
   const bool is_last = queue.waiting.empty();
-  bool deleted = is_last ? queue.deletions < log.deletions : queue.waiting.front().follows_deletion;
+  bool deleted = is_last ? queue.deletions < log.deletions &&
+                               record.time <= log.kept_since.value_or(record.time)
+                         : queue.waiting.front().follows_deletion;
   if (id == (in_copy ? terms_.own_origin : terms_.source_origin)) {
     // It was written after the comparison had begun.
     if (in_copy && is_last && record.origin_offset >= terms_.copy_end) return;

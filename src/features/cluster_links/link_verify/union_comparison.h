@@ -63,6 +63,8 @@ class UnionComparison {
   struct Log {
     Extent read;
     int deletions = 0;
+    // The time of the first record behind the last deleted range, which had no newer ones.
+    std::optional<base::Timestamp> kept_since;
   };
 
   [[nodiscard]] bool is_read(Side side) const;

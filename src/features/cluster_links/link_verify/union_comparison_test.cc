@@ -78,6 +78,11 @@ TEST(UnionComparison, WhatOneSideHasDeletedIsNone) {
   EXPECT_EQ(MergedLogs().compare("-- u0", "u0 e1").lacks.size(), 1U) << "the source has lost e1";
 }
 
+TEST(UnionComparison, ADeletionExcusesNoRecordThatIsNewerThanWhatIsLeft) {
+  EXPECT_EQ(MergedLogs().compare("-- e1 a2", "-- e1").lacks.size(), 1U);
+  EXPECT_TRUE(MergedLogs().compare("a0 e1", "-- e1").lacks.empty());
+}
+
 TEST(UnionComparison, AStandbyContinuesTheRegionThatItHasReplaced) {
   MergedLogs logs;
   logs.terms.same_as = {{kReplaced, kEu}};

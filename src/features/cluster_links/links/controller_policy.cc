@@ -26,6 +26,8 @@ using StoredKeys = controller::LinkPolicy::Notes;
 constexpr auto kOfTopic = std::to_underlying(metadata::ResourceType::kTopic);
 // In each list of a fork.
 constexpr std::size_t kForkedIdsMax = 200;
+// The controller refuses a request that makes too many records, and a full disk needs this one.
+constexpr std::size_t kShortenedTopicsNotedMax = 2'000;
 // A setting of a link: names, each followed by a comma, the oldest first (frozen).
 constexpr std::string_view kDeletedMirrorsSetting = "ledger.deleted";
 
@@ -154,10 +156,7 @@ void note_shorter_retention(const metadata::Image& image, const config::Layers& 
   const bool of_brokers =
       setting.resource_type == std::to_underlying(metadata::ResourceType::kBroker) &&
       setting.resource_name.empty();
-  if ((!of_topic && !of_brokers) || config::is_link_key(setting.name) ||
-      (!setting.name.contains("retention.") && !setting.name.ends_with("cleanup.policy"))) {
-    return;
-  }
+  if (!of_topic && !of_brokers) return;
   const Change change{.settings = {{.name = setting.name, .value = setting.value}}};
   config::Layers next = layers;
   if (of_brokers)
@@ -166,6 +165,7 @@ void note_shorter_retention(const metadata::Image& image, const config::Layers& 
   std::vector<LocalTopic> topics = of_brokers ? linked_topics(image) : std::vector<LocalTopic>();
   if (const auto one = LocalTopic::find(image, setting.resource_name)) topics.push_back(*one);
   for (const LocalTopic& topic : topics) {
+    if (keys.size() >= kShortenedTopicsNotedMax) break;
     if (topic.state() != config::LinkState::kOpen || topic.get(texts::kLogStartsKey).empty())
       continue;
     const std::optional<Promotion>& promotion = topic.stored().history.promotion;

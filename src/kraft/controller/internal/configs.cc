@@ -275,7 +275,7 @@ void add_records(const View& view, const ConfigResource& resource, const Changed
     record.name = key;
     record.value = value;
     records.push_back(view.record(std::move(record)));
-    if (resource.type == ResourceType::kTopic && key == "cleanup.policy") {
+    if (key.ends_with("cleanup.policy") || key.contains("retention.")) {
       view.add_link_notes(records, records.size() - 1);
     }
   }
