@@ -1,5 +1,6 @@
 """Metrics under Kafka's names have the values that Kafka has on the day of tests/kafka/metrics."""
 
+import contextlib
 import os
 import sys
 
@@ -9,6 +10,7 @@ sys.path += [str(ROOT / "tests" / "kafka" / "metrics"), str(ROOT / "tests" / "re
 
 from day import falling_counters, series_of
 from sides import moldau_day, page_of
+from test_finished_producers import INVALID_TXN_STATE, Producer, messages
 
 TOPICS, REPLICAS = "kafka_server_brokertopicmetrics_", "kafka_server_replicamanager_"
 REQUESTS = "kafka_network_requestmetrics_requests_total"
@@ -80,6 +82,15 @@ def test_a_day_has_kafkas_values_and_no_counter_falls(folder):
                                 "broker.session.timeout.ms": 15_000}, judge)
     falling = falling_counters(pages)
     expect(not falling, "\n".join(falling))
+
+
+def test_the_check_of_a_transaction_is_no_failed_request(folder):
+    with Cluster(folder, 1) as cluster, contextlib.closing(
+            messages.Connection(int(cluster[1].bootstrap.split(":")[1]))) as connection:
+        cluster.create_topic("out", 1)
+        error, _ = Producer(cluster, connection, "without a partition", version=1).send()
+        failed = values_of(cluster, TOPICS + "failedproducerequests_total", {"topic": "out"})
+        expect((error, failed) == (INVALID_TXN_STATE, [0]), (error, failed))
 
 
 def test_a_restart_shrinks_no_isr_and_a_bad_log_is_an_offline_replica(folder):
