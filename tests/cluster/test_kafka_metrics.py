@@ -88,6 +88,7 @@ def test_the_check_of_a_transaction_is_no_failed_request(folder):
     with Cluster(folder, 1) as cluster, contextlib.closing(
             messages.Connection(int(cluster[1].bootstrap.split(":")[1]))) as connection:
         cluster.create_topic("out", 1)
+        cluster.run("produce", "out", "--transactional-id", "first", text="a\n")
         error, _ = Producer(cluster, connection, "without a partition", version=1).send()
         failed = values_of(cluster, TOPICS + "failedproducerequests_total", {"topic": "out"})
         expect((error, failed) == (INVALID_TXN_STATE, [0]), (error, failed))
