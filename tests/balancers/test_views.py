@@ -120,7 +120,7 @@ def test_a_manager_of_topics_reads_what_it_has_asked_for(folder):
 def test_a_relayed_request_counts_once(folder):
     def counted():
         lines = [line.rpartition(" ") for node in cluster
-                 for line in node.get("/metrics")[1].splitlines()]
+                 for line in node.get("/metrics?names=kafka")[1].splitlines()]
         return [sum(float(value) for name, _, value in lines
                     if name == f"kafka_network_requestmetrics_{series}")
                 for series in ('requests_total{request="DeleteRecords"}',

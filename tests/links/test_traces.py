@@ -141,7 +141,7 @@ def test_a_switchover_deletes_nothing_that_a_group_of_the_mirror_has_yet_to_read
         trim(eu, "t", 3)
         report = switch(us, eu)
         expect(report["topics_untrimmed"] == ["t"] and us.values("t") == list("bcd"), report)
-        expect(us[1].metric('kafka_server_brokertopicmetrics_messagesin_total{topic="t"}') == 4,
+        expect('_messagesin_total{topic="t"} 4\n' in us[1].get("/metrics?names=kafka")[1],
                "the copied records are not counted")
 
 
