@@ -118,21 +118,22 @@ def test_a_manager_of_topics_reads_what_it_has_asked_for(folder):
 
 
 def test_a_relayed_request_counts_once(folder):
-    def counted():
+    def counted(api):
         lines = [line.rpartition(" ") for node in cluster
                  for line in node.get("/metrics?names=kafka")[1].splitlines()]
         return [sum(float(value) for name, _, value in lines
-                    if name == f"kafka_network_requestmetrics_{series}")
-                for series in ('requests_total{request="DeleteRecords"}',
-                               'errors_total{request="DeleteRecords",error="OFFSET_OUT_OF_RANGE"}')]
+                    if name.startswith(f'kafka_network_requestmetrics_{kind}{{request="{api}"'))
+                for kind in ("requests_total", "errors_total")]
 
     with behind_one_address(folder) as (cluster, ports):
         create(ports[0], (), "far", places=[[2]])
         cluster.wait_for_full_isr("far")
-        for port in ports:
-            ask(port, (), "DeleteRecords", 1, name="far", partition_index=0, offset=5)
-        cluster.wait("both are counted", lambda: counted()[0] >= 2)
-        expect(counted() == [2, 2], counted())
+        for api, version, given in (("DeleteRecords", 1, {"offset": 5}),
+                                    ("Produce", 9, {"acks": 1, "records": bytes(80)})):
+            for port in ports:
+                ask(port, (), api, version, name="far", **given)
+            cluster.wait("both are counted", lambda api=api: counted(api)[0] >= 2)
+            expect(counted(api) == [2, 2], (api, counted(api)))
 
 
 def groups_of_each_broker(port, software):

@@ -117,6 +117,20 @@ def test_a_switchover_keeps_what_only_the_standby_had_deleted(folder):
 
 
 @guards("links")
+def test_a_switchover_keeps_what_one_brokers_retention_has_deleted_in_an_outage(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        link_both_ways(eu, us, ["t"])
+        eu[1].kill()
+        us.run("link", "failover", "eu")
+        us.run("config", "set", "broker", 1, "log.retention.ms=1h")
+        trim(us, "t", 2)
+        us.run("config", "unset", "broker", 1, "log.retention.ms")
+        eu.start()
+        report = switch(eu, us)
+        expect(report["topics_untrimmed"] == ["t"] and eu.values("t") == list("abcd"), report)
+
+
+@guards("links")
 def test_a_switchover_keeps_what_the_mirror_has_kept_since_it_failed_back(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         link_both_ways(eu, us, ["t"])

@@ -436,7 +436,10 @@ void ClientConnection::finish(RequestSlot& slot) {
   ApiStats& stats = processor_->stats().of(api.key);
   stats.charged_bytes += slot.share.charged_bytes() + slot.estimate.bytes;
   slot.share.release();
-  if (!slot.answer.errors.empty() && !slot.request.is_relayed) stats.errors += slot.answer.errors;
+  // The broker that relays these two counts their errors. It passes most others on unread.
+  const bool is_counted = slot.request.is_relayed &&
+                          (api.key == wire::ApiKey::kProduce || api.key == wire::ApiKey::kFetch);
+  if (!slot.answer.errors.empty() && !is_counted) stats.errors += slot.answer.errors;
   if (slot.answer.throttle.count() > 0) {
     stats.count_throttled(slot.answer.throttle);
     muted_until_ = std::max(muted_until_, processor_->loop().now() + slot.answer.throttle);

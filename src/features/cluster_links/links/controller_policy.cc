@@ -153,17 +153,23 @@ bool keeps_less_than(const config::TopicConfig& after, const config::TopicConfig
 void note_shorter_retention(const metadata::Image& image, const config::Layers& layers,
                             const wire::ConfigRecord& setting, StoredKeys& keys) {
   const bool of_topic = setting.resource_type == kOfTopic;
-  const bool of_brokers =
-      setting.resource_type == std::to_underlying(metadata::ResourceType::kBroker) &&
-      setting.resource_name.empty();
-  if (!of_topic && !of_brokers) return;
+  constexpr auto kBroker = metadata::ResourceType::kBroker;
+  if (!of_topic && setting.resource_type != std::to_underlying(kBroker)) return;
   const Change change{.settings = {{.name = setting.name, .value = setting.value}}};
+  config::Layers before = layers;
   config::Layers next = layers;
-  if (of_brokers)
-    next.set_dynamic({},
-                     settings_after(image.configs(metadata::ResourceType::kBroker, ""), change));
-  std::vector<LocalTopic> topics = of_brokers ? linked_topics(image) : std::vector<LocalTopic>();
-  if (const auto one = LocalTopic::find(image, setting.resource_name)) topics.push_back(*one);
+  std::vector<LocalTopic> topics;
+  if (!of_topic) {
+    // The settings of all brokers have no name, and may be laid over themselves.
+    const config::Values& own = image.configs(kBroker, setting.resource_name);
+    const config::Values changed = settings_after(own, change);
+    const config::Values& all = image.configs(kBroker, "");
+    before.set_dynamic(own, all);
+    next.set_dynamic(changed, setting.resource_name.empty() ? changed : all);
+    topics = linked_topics(image);
+  } else if (const auto one = LocalTopic::find(image, setting.resource_name)) {
+    topics.push_back(*one);
+  }
   for (const LocalTopic& topic : topics) {
     if (keys.size() >= kShortenedTopicsNotedMax) break;
     if (topic.state() != config::LinkState::kOpen || topic.get(texts::kLogStartsKey).empty())
@@ -173,7 +179,7 @@ void note_shorter_retention(const metadata::Image& image, const config::Layers& 
       continue;
     const config::Values& own = topic.settings();
     if (keeps_less_than(config::resolve_topic(next, of_topic ? settings_after(own, change) : own),
-                        config::resolve_topic(layers, own))) {
+                        config::resolve_topic(before, own))) {
       keys.push_back(stored_key(kOfTopic, topic.name(), texts::kLogStartsKey));
     }
   }
