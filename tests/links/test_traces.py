@@ -77,6 +77,7 @@ def test_a_switchover_takes_trims_along_in_both_directions(folder):
     with Region(folder, "eu", nodes=3) as eu, Region(folder, "us") as us:
         link_both_ways(eu, us, ["t", "whole"])
         expect(us.query("link", "switchover", "eu", "--dry-run")["topics_trimmed"] == [], "named")
+        eu.run("group", "reset", "behind", "--topic", "t", "--to", "beginning", "--execute")
         trim(eu, "t", 1)
         look = us.query("link", "switchover", "eu", "--dry-run")
         expect((look["topics_trimmed"], us.values("t")) == (["t"], list("abcd")), look)
@@ -87,6 +88,7 @@ def test_a_switchover_takes_trims_along_in_both_directions(folder):
         trim(us, "t", 3)
         switch(eu, us)
         expect(eu.values("t") == ["d"], eu.values("t"))
+        expect(eu.committed("behind") == {("t", 0): 3}, "a group is out of range")
 
 
 @guards("links")
@@ -111,8 +113,8 @@ def test_a_switchover_keeps_what_only_the_standby_had_deleted(folder):
         eu.wait_for_no_lag("us", "t", "shortened", "by-default", "trimmed")
         report = switch(eu, us)
         expect((report["topics_untrimmed"], report["topics_trimmed"]) == (
-            ["by-default", "shortened", "t"], ["trimmed"]), report)
-        expect(all(eu.values(topic) == list("abcd") for topic in report["topics_untrimmed"]) and
+            ["by-default", "shortened"], ["trimmed"]), report)
+        expect(all(eu.values(topic) == list("abcd") for topic in ("by-default", "shortened", "t")) and
                eu.values("trimmed") == ["c", "d"], eu.values("t"))
 
 
@@ -302,3 +304,17 @@ def test_a_dry_run_names_partitions_without_a_leader(folder):
         eu.leader("t", 1).stop()
         said = us.run("link", "switchover", "eu", "--dry-run", status=None).stderr
         expect("Partition 1 has no leader" in said, said)
+
+
+def test_a_dry_run_and_a_failover_name_a_missing_coordinator(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us", nodes=3, settings={
+            "offsets.topic.replication.factor": 1}) as us:
+        link_both_ways(eu, us, ["t"])
+        eu.run("consume", "t", "--group", "g", "--from", "beginning", "--exit")
+        us.wait("the offset", lambda: us.committed("g") == {("t", 0): 4})
+        next(node for node in (us.leader("__consumer_offsets", index) for index in range(3))
+             if node.id != 1).stop()
+        us.wait("the dry run names it", lambda: "__consumer_offsets has no leader" in us.run(
+            "link", "switchover", "eu", "--dry-run", status=None).stderr)
+        said = us.run("link", "failover", "eu").stderr
+        expect("could not be checked" in said, said)

@@ -62,4 +62,13 @@ GroupListing complete_listing(client::Cluster* cluster, GroupListing listing) {
   co_return groups;
 }
 
+bool lacks_coordinator(const metadata::Image& image) {
+  const metadata::Topic* topic = image.topic(broker::kOffsetsTopic);
+  if (topic == nullptr) return false;
+  for (const auto& [index, partition] : topic->partitions) {
+    if (!partition.has_leader()) return true;
+  }
+  return false;
+}
+
 }  // namespace moldau::linker

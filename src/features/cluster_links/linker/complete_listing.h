@@ -13,4 +13,7 @@ using GroupListing = rt::Task<client::ClientResult<Coordinators>>;
 // topic.
 GroupListing complete_listing(client::Cluster* cluster, GroupListing listing);
 
+// Reports whether a partition of this cluster's __consumer_offsets has no leader.
+[[nodiscard]] bool lacks_coordinator(const metadata::Image& image);
+
 }  // namespace moldau::linker

@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "linker/complete_listing.h"
 #include "linker/group_offsets.h"
 
 namespace moldau::linker {
@@ -27,7 +28,8 @@ std::string start_text(const base::GroupId& group, const base::TopicPartition& i
 }
 
 rt::Task<GroupsAtStart> raise_copied_offsets(client::Cluster* own,
-                                             std::vector<base::TopicName> mirrors) {
+                                             std::vector<base::TopicName> mirrors,
+                                             bool has_coordinators) {
   std::ignore = co_await own->refresh(mirrors, own->default_deadline());
   const links::EndsByTopic starts = co_await offsets_at(own, mirrors, Edge::kStart);
   links::EndsByTopic ends = co_await offsets_at(own, mirrors, Edge::kEnd);
@@ -72,6 +74,11 @@ rt::Task<GroupsAtStart> raise_copied_offsets(client::Cluster* own,
     }
     remarks.push_back({.topic = key.second, .reason = std::move(text)});
   }
+  if (has_coordinators && here.check()) co_return found;
+  remarks.push_back({.topic = mirrors.front(),
+                     .reason = "The offsets of some groups could not be checked, because a broker "
+                               "of this cluster does not respond. Start the groups of all promoted "
+                               "topics with auto.offset.reset=earliest."});
   co_return found;
 }
 
@@ -83,7 +90,8 @@ rt::Task<GroupsAtStart> bring_groups_into_logs(LocalCluster* local_cluster,
   if (!options || mirrors.empty()) co_return GroupsAtStart();
   options->patience = base::Duration(0);
   ShortLivedClient own(local_cluster->loop(), std::move(*options), kGroupsLookTimeMax);
-  GroupsAtStart found = co_await raise_copied_offsets(own.get(), std::move(mirrors));
+  GroupsAtStart found = co_await raise_copied_offsets(
+      own.get(), std::move(mirrors), !lacks_coordinator(*local_cluster->broker().image()));
   co_await own.close();
   co_return found;
 }

@@ -84,14 +84,11 @@ struct GroupCopier::Pass {
                    " of partition " + std::to_string(id.partition.value()) +
                    ", which is deleted here. After a failover it cannot repeat all its work.");
   }
-  // The mirror lacks the records below its start that the source has. That is no reason for
-  // auto.offset.reset to pass over those that it has.
+  // Below the log start, auto.offset.reset could make a promoted group skip all records.
   [[nodiscard]] base::Offset within_mirror(const base::TopicPartition& id,
                                            base::Offset told) const {
     const MirroredTopic& topic = topics.at(id.topic);
-    const base::Offset source_start = end_among(topic.source_starts, id.partition);
-    if (topic.last && source_start >= base::Offset(0) && told >= source_start)
-      told = std::max(told, end_among(topic.starts, id.partition));
+    if (topic.last) told = std::max(told, end_among(topic.starts, id.partition));
     return std::min(told, end_among(topic.ends, id.partition));
   }
   void take_commit(const base::GroupId& group, const TopicErrors& refused);

@@ -26,8 +26,6 @@ struct MirroredTopic {
   links::Offsets ends;
   // The offsets below which the mirror has no records.
   links::Offsets starts;
-  // The source's log start offsets, once a switchover has learned them.
-  links::Offsets source_starts;
   // True if the group offsets are being copied for the last time, after which the topic is promoted
   // (made writable).
   bool last = false;

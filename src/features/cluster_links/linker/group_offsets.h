@@ -67,10 +67,10 @@ rt::Task<ReadOffsets> read_offsets(client::Cluster* cluster,
                                    client::ClientResult<Coordinators> groups, OffsetReading reading,
                                    std::optional<CachedGroups> told = std::nullopt);
 
-// Reads the offsets that this cluster's consumers have committed in its mirrors, since those became
-// mirrors. They are the ones that no link has copied.
+// Reads the offsets that this cluster's consumers have committed in its mirrors, unless the link
+// has replaced them: since those became mirrors, or in a group that it does not copy.
 rt::Task<client::ClientResult<std::map<base::TopicName, links::OwnOffsets>>> read_own_offsets(
-    client::Cluster* own, const metadata::Image* image);
+    client::Cluster* own, const metadata::Image* image, const links::LinkSpec* link);
 
 struct GroupCommit {
   base::GroupId group;

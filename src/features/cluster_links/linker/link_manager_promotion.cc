@@ -70,7 +70,7 @@ rt::Task<std::string> LinkManager::trim(Round* round,
                                         std::vector<const links::SourceTopic*> topics) {
   client::Cluster* own = local_cluster_->client().get();
   if (own == nullptr) co_return "This broker is fenced.";
-  auto offsets = co_await read_own_offsets(own, round->image.get());
+  auto offsets = co_await read_own_offsets(own, round->image.get(), &link_);
   if (!offsets) co_return "The offsets here cannot be read: " + offsets.error().message;
   links::EndsByTopic starts;
   for (const links::SourceTopic* source : topics) {
@@ -79,8 +79,11 @@ rt::Task<std::string> LinkManager::trim(Round* round,
                                                source->log_starts, (*offsets)[source->name]);
     if (!plan.starts.empty()) starts[source->name] = std::move(plan.starts);
   }
-  std::string problem;
-  for (const auto& [name, error] : co_await trim_mirrors(own, round->image, std::move(starts))) {
+  const TopicErrors errors = co_await trim_mirrors(own, round->image, starts);
+  // The next round raises the offsets of groups to the new log start offsets.
+  std::string problem =
+      errors.size() < starts.size() ? "It deletes what the source has deleted." : "";
+  for (const auto& [name, error] : errors) {
     const std::string text = "The records that the source has deleted from " + name.value() +
                              " cannot be deleted here: " + wire::to_string(error) + ".";
     if (wire::is_retriable(error)) problem = text;
@@ -193,7 +196,6 @@ MirroredTopics LinkManager::mirrored(const Round& round,
     MirroredTopic& topic = topics[source.name];
     topic.id = local->id();
     topic.since = links::mirror_since(*local);
-    topic.source_starts = source.log_starts;
     for (std::size_t i = 0; i < local->partitions(); ++i) {
       const links::PartitionReport* report = round.reports.of(*local, i);
       topic.ends.push_back(report == nullptr ? base::kNoOffset : report->high_watermark);

@@ -32,6 +32,7 @@ using Mirrors = std::vector<links::LocalTopic>;
 // Apache Kafka's ends have to stand still for so long before a switchover begins.
 constexpr base::Duration kQuietTime = std::chrono::seconds(3);
 constexpr base::Duration kProbeTimeMax = std::chrono::seconds(15);
+constexpr base::Duration kLeaderLookTimeMax = std::chrono::seconds(2);
 // After it the switchover goes by the manager's last round. What that has missed holds up its end.
 constexpr base::Duration kCheckTimeMax = std::chrono::seconds(10);
 constexpr base::Duration kCheckLookMin = std::chrono::milliseconds(10);
@@ -157,6 +158,8 @@ rt::Task<links::EndsByTopic> see_quiet_ends(client::Cluster* source,
 struct SourceSight {
   links::SeenSource source;
   links::EndsByTopic quiet;
+  // Of the mirrors whose topics the source has.
+  std::vector<base::TopicName> names;
   links::EndsByTopic log_starts;
   std::vector<links::Remark> waits;
 };
@@ -164,8 +167,7 @@ struct SourceSight {
 // It sends requests side by side where it can, since each costs a round trip between regions.
 rt::Task<client::ClientResult<SourceSight>> see_source(client::Cluster* source,
                                                        const links::LinkSpec* link,
-                                                       wire::VisitSourceRequest visit,
-                                                       bool finds_waits) {
+                                                       wire::VisitSourceRequest visit) {
   std::string pattern(link->get(wire::link_setting::kTopics));
   const auto channel = CO_TRY(co_await source->any_channel());
   SourceSight sight;
@@ -184,15 +186,27 @@ rt::Task<client::ClientResult<SourceSight>> see_source(client::Cluster* source,
     const auto seen = sight.source.topics.find(name);
     return seen == sight.source.topics.end() || seen->second.partitions == 0;
   });
-  if (names.empty()) co_return sight;
-  static_cast<void>(co_await source->refresh(names, source->default_deadline()));
-  if (!sight.source.is_moldau) sight.quiet = co_await see_quiet_ends(source, names, &sight.source);
-  sight.log_starts = co_await offsets_at(source, names, Edge::kStart);
-  if (finds_waits) {
-    sight.waits = co_await waits_at_source(source, std::move(names),
-                                           std::string(link->get(wire::link_setting::kGroups)));
+  if (!sight.source.is_moldau && !names.empty()) {
+    static_cast<void>(co_await source->refresh(names, source->default_deadline()));
+    sight.quiet = co_await see_quiet_ends(source, names, &sight.source);
   }
+  sight.names = std::move(names);
   co_return sight;
+}
+
+// A broker that hangs is a reason to switch over, so this part of the look does not wait for one.
+rt::Task<> see_logs(rt::Loop* loop, client::ClusterOptions options, const links::LinkSpec* link,
+                    bool finds_waits, SourceSight* sight) {
+  options.patience = base::Duration(0);
+  options.channel.connect_timeout = options.channel.request_timeout = kLeaderLookTimeMax;
+  ShortLivedClient source(*loop, std::move(options), kProbeTimeMax);
+  static_cast<void>(co_await source.get()->refresh(sight->names, source.get()->default_deadline()));
+  sight->log_starts = co_await offsets_at(source.get(), sight->names, Edge::kStart);
+  if (finds_waits) {
+    sight->waits = co_await waits_at_source(source.get(), sight->names,
+                                            std::string(link->get(wire::link_setting::kGroups)));
+  }
+  co_await source.close();
 }
 
 rt::Task<Planned<SourceSight>> visit_for_a_look(LocalCluster* local_cluster, links::LinkSpec link,
@@ -210,9 +224,11 @@ rt::Task<Planned<SourceSight>> visit_for_a_look(LocalCluster* local_cluster, lin
   }
   auto options = co_await local_cluster->options_for(link);
   if (!options) co_return refuse_command(options.error());
-  ShortLivedClient source(local_cluster->loop(), std::move(*options), kProbeTimeMax);
-  auto sight = co_await see_source(source.get(), &link, std::move(visit), finds_waits);
+  ShortLivedClient source(local_cluster->loop(), *options, kProbeTimeMax);
+  auto sight = co_await see_source(source.get(), &link, std::move(visit));
   co_await source.close();
+  if (sight && !sight->names.empty())
+    co_await see_logs(&local_cluster->loop(), std::move(*options), &link, finds_waits, &*sight);
   if (sight) co_return std::move(*sight);
   co_return refuse_command("The source does not respond: " + sight.error().message +
                            ". To go on without it, use moldau link failover.");
@@ -309,7 +325,7 @@ rt::Task<> note_logs(LocalCluster* local_cluster, const links::LinkSpec* link,
     const links::TopicState source = links::read_state(sight->source.topics.at(name).linked);
     links::StartPlan plan = links::plan_starts(*link, *topic, *reports, source, starts->second);
     if (client::Cluster* own = local_cluster->client().get(); plan.deletes && own && !offsets) {
-      auto read = co_await read_own_offsets(own, image.get());
+      auto read = co_await read_own_offsets(own, image.get(), link);
       if (!read)
         findings->waits.push_back(
             {.reason = "The offsets here cannot be read: " + read.error().message});
@@ -426,7 +442,8 @@ rt::Task<Planned<SwitchoverFindings>> look_before_switchover(
   co_await note_logs(local_cluster, &link, &reports, &*sight, &findings);
   const links::LinkNote* note = reports.note_of(link.name, link.get(links::kLinkIdSetting));
   if (checks)
-    std::ranges::move(waits_here(mirrors, reports, note), std::back_inserter(findings.waits));
+    std::ranges::move(waits_here(*image, mirrors, reports, note),
+                      std::back_inserter(findings.waits));
   const auto told = links::describe_link(*image, link, reports, {});
   findings.looked = true;
   findings.obstacles = links::switchover_obstacles(mirrors, told, note, sight->source,

@@ -94,13 +94,18 @@ rt::Task<std::vector<links::Remark>> waits_at_source(client::Cluster* source,
   co_return waits;
 }
 
-std::vector<links::Remark> waits_here(const std::vector<links::LocalTopic>& mirrors,
+std::vector<links::Remark> waits_here(const metadata::Image& image,
+                                      const std::vector<links::LocalTopic>& mirrors,
                                       const links::Reports& reports, const links::LinkNote* note) {
   std::vector<links::Remark> waits;
   if (note == nullptr) {
     waits.push_back({.reason = "No broker of this cluster has compared the link with its source."});
   } else if (!note->problem.empty()) {
     waits.push_back({.reason = note->problem});
+  }
+  if (lacks_coordinator(image)) {
+    waits.push_back({.reason = "A partition of __consumer_offsets has no leader in this cluster, "
+                               "which matters if the link copies its groups. Start its brokers."});
   }
   for (const links::LocalTopic& mirror : mirrors) {
     if (!config::is_copying(mirror.state())) continue;

@@ -17,7 +17,8 @@ rt::Task<std::vector<links::Remark>> waits_at_source(client::Cluster* source,
                                                      std::string groups);
 
 // `note` is the report of the link's manager, and may be null.
-[[nodiscard]] std::vector<links::Remark> waits_here(const std::vector<links::LocalTopic>& mirrors,
+[[nodiscard]] std::vector<links::Remark> waits_here(const metadata::Image& image,
+                                                    const std::vector<links::LocalTopic>& mirrors,
                                                     const links::Reports& reports,
                                                     const links::LinkNote* note);
 

@@ -333,7 +333,7 @@ TEST_F(LinkPlan, ASwitchoverTakesOnlyAStartThatHasRisenWhileTheSourceWrote) {
   history.log_starts = {.term = "first", .held = {Offset(0)}};
   EXPECT_TRUE(planned().keeps && planned().starts.empty());
   history.log_starts = {.term = "second", .held = {Offset(4)}};
-  EXPECT_TRUE(planned().keeps && planned().starts.empty());
+  EXPECT_TRUE(!planned().keeps && planned().starts.empty());
   history.log_starts.held = {Offset(3)};
   EXPECT_TRUE(planned().deletes && !planned().keeps);
   // A group that the log start has already passed holds nothing back.

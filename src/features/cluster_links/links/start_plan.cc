@@ -42,8 +42,9 @@ StartPlan plan_starts(const LinkSpec& link, const LocalTopic& mirror, const Repo
         log_starts[i] <= report->log_start) {
       continue;
     }
-    const bool takes = follows && log_starts[i] > offset_at(*first, i);
-    base::Offset start = takes ? log_starts[i] : report->log_start;
+    // The source has deleted nothing as the writer.
+    if (follows && log_starts[i] <= offset_at(*first, i)) continue;
+    base::Offset start = follows ? log_starts[i] : report->log_start;
     for (auto [at, end] = own.equal_range(i); at != end; ++at) {
       if (at->second >= report->log_start) start = std::min(start, at->second);
     }

@@ -19,7 +19,7 @@ struct StartPlan {
   Offsets starts;
   // True if that deletes records.
   bool deletes = false;
-  // True if the mirror goes on having records below the source's log start offsets.
+  // True if the mirror goes on having records that the source may have deleted as the writer.
   bool keeps = false;
 };
 
