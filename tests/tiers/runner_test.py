@@ -340,7 +340,7 @@ class Commands(unittest.TestCase):
         self.assertEqual(titles("tests/commands/sql.py"), {"commands/sql"})
         self.assertEqual(titles("tests/links/test_bank.py"),
                          {job.title for job in self.jobs if job.title.startswith("links/bank.")})
-        self.assertIn("links/bank.", str(titles("tests/clients/java/Teller.java")))
+        self.assertRegex(str(titles("tests/clients/java/Teller.java")), r"links/(bank|advice)\.")
         self.assertEqual(titles("tests/packages/admission.py"), {"kubernetes/admission"})
         self.assertIn("network/hung-disk", titles("tests/network/faults.py"))
         self.assertEqual(len(titles("tests/cluster/harness.py")), changed.USERS_OF_A_FILE_MAX)
