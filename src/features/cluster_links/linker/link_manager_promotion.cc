@@ -74,8 +74,8 @@ rt::Task<std::string> LinkManager::trim(Round* round,
   if (!offsets) co_return "The offsets here cannot be read: " + offsets.error().message;
   links::EndsByTopic starts;
   for (const links::SourceTopic* source : topics) {
-    const auto local = links::LocalTopic::find(*round->image, source->name.view());
-    links::StartPlan plan = links::plan_starts(link_, *local, round->reports, source->state,
+    const links::LocalTopic local(*round->image, *round->image->topic(source->name.view()));
+    links::StartPlan plan = links::plan_starts(link_, local, round->reports, source->state,
                                                source->log_starts, (*offsets)[source->name]);
     if (!plan.starts.empty()) starts[source->name] = std::move(plan.starts);
   }
@@ -103,8 +103,8 @@ rt::Task<> LinkManager::take_starts(Round* round) {
     }
     if (source.log_starts.empty() || std::ranges::count(source.log_starts, base::kNoOffset) > 0)
       problem = "It waits for the source to tell its first offsets.";
-    const auto local = links::LocalTopic::find(*round->image, source.name.view());
-    if (!links::plan_starts(link_, *local, round->reports, source.state, source.log_starts)
+    const links::LocalTopic local(*round->image, *round->image->topic(source.name.view()));
+    if (!links::plan_starts(link_, local, round->reports, source.state, source.log_starts)
              .starts.empty())
       behind.push_back(&source);
   }
