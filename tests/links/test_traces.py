@@ -114,8 +114,8 @@ def test_a_switchover_keeps_what_only_the_standby_had_deleted(folder):
         report = switch(eu, us)
         expect((report["topics_untrimmed"], report["topics_trimmed"]) == (
             ["by-default", "shortened"], ["trimmed"]), report)
-        expect(all(eu.values(topic) == list("abcd") for topic in ("by-default", "shortened", "t")) and
-               eu.values("trimmed") == ["c", "d"], eu.values("t"))
+        left = ["".join(eu.values(topic)) for topic in ("t", "shortened", "by-default", "trimmed")]
+        expect(left == ["abcd", "abcd", "abcd", "cd"], left)
 
 
 @guards("links")
