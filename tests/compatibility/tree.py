@@ -24,8 +24,8 @@ TESTS = TREE / "tests.list"
 # The console's other files drive its pages, on which no program relies.
 FILES = ("registry/test_*.py", "intake/test_*.py", "console/test_api.py", "console/test_facts.py",
          "console/test_secured.py", "links/test_*.py", "tier/test_*.py")
-# These need Apache Kafka or ThreadSanitizer.
-OTHER_PROGRAMS = ("on_kafka.py", "races.py")
+# These need Apache Kafka or ThreadSanitizer, or check nothing.
+OTHER_PROGRAMS = ("on_kafka.py", "races.py", "every_metric.py")
 # What each part of build/clients is made from, under tests/.
 CLIENT_SOURCES = {"java": ["clients/java", "kafka/home.sh"], "go": ["clients/go"],
                   "python": ["clients/python/requirements.txt"]}
