@@ -46,6 +46,8 @@ std::string known_stop(const CommandScene& scene) {
   for (const auto& [name, told] : concerned(scene)) {
     const SeenTopic* copy = scene.before.topic(scene.route.into, name);
     const bool mirror = copy != nullptr && !copy->writable && copy->fence.empty();
+    // A command for the whole link leaves out the mirror of a deleted topic.
+    if (scene.topics.empty() && scene.before.topic(scene.route.from, name) == nullptr) continue;
     if (scene.settled && mirror && told.state == wire::link_word::kStopped) return name;
   }
   return "";
@@ -102,9 +104,21 @@ void add_diverged(const CommandScene& scene, const std::string& name, SeenTopic&
   }
 }
 
+// What the mirror had, and the switchover has deleted because its source had, is no loss.
+void add_trimmed(const CommandScene& scene, const std::string& name, SeenTopic& copy) {
+  const SeenTopic* source = scene.before.topic(scene.route.from, name);
+  const SeenTopic* mirror = scene.before.topic(scene.route.into, name);
+  if (source == nullptr || mirror == nullptr) return;
+  for (const SeenRecord& one : mirror->records) {
+    if (one.partition < source->logs.size() && one.offset < source->logs[one.partition].start)
+      copy.records.push_back(one);
+  }
+}
+
 std::string loss_in(const CommandScene& scene, const std::string& name, SeenTopic copy) {
   const bool gave_way = has_given_way(scene, name, copy);
   if (gave_way) add_diverged(scene, name, copy);
+  add_trimmed(scene, name, copy);
   for (const SentRecord& one : scene.racing) {
     if (name != scene.raced || !one.acknowledged || copy.compacted) continue;
     if (!copy.has(one.record.value)) return "it lacks " + one.record.value + ", written meanwhile";
@@ -283,7 +297,7 @@ std::string judge_verdict(const CommandScene& scene, const std::string& topic, b
                           ? source->table() == copy->table()
                           : std::ranges::is_permutation(source->records, copy->records, {},
                                                         &SeenRecord::value, &SeenRecord::value);
-    return !equal && !lost && same
+    return !equal && !lost && same && source->logs.size() == copy->logs.size()
                ? "verify: the regions of " + topic + " differ, it says, but they are equal"
                : "";
   }

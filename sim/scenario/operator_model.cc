@@ -208,6 +208,12 @@ OperatorModel::Stamp OperatorModel::promoted_at(const TopicAt& place) const {
   return found == promoted_.end() ? 0 : found->second;
 }
 
+// A switchover repeats the trims of the writer.
+bool OperatorModel::repeats_trim(const TopicAt& place, const SeenRecord& record) const {
+  const auto trim = writers_trims_.find({place.topic, record.partition});
+  return trim != writers_trims_.end() && record.offset < trim->second && promoted_.contains(place);
+}
+
 // A promotion that the topic has mirrored belongs to its past. Any other may win, by its clock.
 bool OperatorModel::may_have_successor(const Life& known) const {
   for (std::size_t region = 0; region < kRegions; ++region) {
@@ -246,6 +252,9 @@ std::int64_t OperatorModel::end_at(const SeenTopic& topic, std::size_t partition
 std::string OperatorModel::lack(const SeenTopic& source, const SeenTopic& copy,
                                 const std::string& name, const SeenCopy& told, bool merges) const {
   std::vector<SeenRecord> owed = source.records;
+  // A source that is a mirror still has what a writer has trimmed.
+  if (!source.writable && source.fence.empty())
+    std::erase_if(owed, [&](const SeenRecord& one) { return repeats_trim(life(copy).place, one); });
   if (follows(copy, source)) {
     // What the source has deleted since then was either copied, or its loss is reported.
     for (const SeenRecord& one : life(source).trimmed) {
@@ -310,12 +319,7 @@ std::string OperatorModel::vanished(const RegionsView& view) const {
           record.offset < now->logs[record.partition].start) {
         continue;
       }
-      // A switchover repeats the trims of the writer.
-      const auto trim = writers_trims_.find({name, record.partition});
-      if (trim != writers_trims_.end() && record.offset < trim->second &&
-          promoted_.contains(known.place)) {
-        continue;
-      }
+      if (repeats_trim(known.place, record)) continue;
       // A table that fails back is copied afresh, so its source has the rest for a while.
       const bool afresh = now != nullptr && compacted_.contains(name);
       const bool kept = std::ranges::any_of(view.topics, [&](const auto& other) {

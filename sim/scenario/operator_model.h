@@ -95,6 +95,7 @@ class OperatorModel {
   [[nodiscard]] const Life& life(const SeenTopic& topic) const;
   [[nodiscard]] bool holds(const SeenTopic& topic, const std::string& name,
                            const SeenRecord& record) const;
+  [[nodiscard]] bool repeats_trim(const TopicAt& place, const SeenRecord& record) const;
   [[nodiscard]] Stamp promoted_at(const TopicAt& place) const;
   [[nodiscard]] bool may_have_successor(const Life& known) const;
   void forget_following(const std::string& topic);

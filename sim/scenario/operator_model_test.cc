@@ -264,6 +264,21 @@ TEST_F(OperatorClaimsTest, AMirrorThatBeginsBehindItsSourceHasNotAll) {
   EXPECT_EQ(rule_of(judge_switchover(switched(), done)), "lost");
 }
 
+TEST_F(OperatorClaimsTest, ATrimmedRecordIsLostOnlyIfTheMirrorNeverHadIt) {
+  const auto trim_and_switch = [&](std::int64_t upto) {
+    model.trimmed(view, eu, 0, upto);
+    view.topics[eu].records.clear();
+    view.topics[eu].logs[0].start = upto;
+    CommandScene scene = switched();
+    scene.after.topics[uk].records.clear();
+    scene.after.topics[uk].logs[0].start = scene.after.topics[uk].logs[0].end = upto;
+    return rule_of(judge_switchover(scene, done));
+  };
+  EXPECT_EQ(trim_and_switch(2), "");
+  write(eu, "c");
+  EXPECT_EQ(trim_and_switch(3), "lost");
+}
+
 TEST_F(OperatorClaimsTest, ASideTopicCountsOnlyAfterThePromotedTopicHasGivenWay) {
   const SeenRecord moved = view.topics[uk].records.back();
   drop_last(uk);
