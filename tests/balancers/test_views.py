@@ -13,8 +13,15 @@ from messages import Connection
 
 VIRTUAL = 1_000_000_000
 # Until 1.47, sarama tells the version of the program.
-SINGLE_VIEW = [(), ("sarama", "v0.13.1"), ("sarama", "v1.60.1"), ("kgo", "v1.20.6"),
-               ("librdkafka", "2.0.2")]
+SINGLE_VIEW = [(), ("sarama", "v0.13.1"), ("sarama", "v1.60.1"), ("librdkafka", "2.0.2"),
+               ("confluent-kafka-python", "2.4.0-rdkafka-2.4.0"),
+               ("confluent-kafka-javascript", "1.9.0-librdkafka-2.14.0")]
+# These fail on a replica that is not in the list of brokers. The last one is kafka-go.
+LOOKING_UP = [{"software": ("kgo", "v1.20.6")},
+              {"software": ("confluent-kafka-python", "2.3.0-rdkafka-2.3.0")},
+              {"software": ("confluent-kafka-javascript", "1.8.0-librdkafka-2.13.0")},
+              {"software": (), "version": 0},
+              {"software": (), "client_id": ""}]
 PLACES = {"orders": [[1, 2, 3], [2, 3, 1], [3, 1, 2]], "lone": [[3]]}
 GROUPS = ["a", "b", "c"]  # one for each partition of __consumer_offsets
 
@@ -27,9 +34,9 @@ def ask(port, software, api, version, client_id="test", **given):
         return connection.ask(api, version, **given)
 
 
-def layout(port, software, topic, api="Metadata", version=9):
+def layout(port, software, topic, api="Metadata", version=9, client_id="test"):
     """For each partition its leader, and its replicas: all, in sync and offline."""
-    response = ask(port, software, api, version, name=topic, topics=[{}],
+    response = ask(port, software, api, version, client_id, name=topic, topics=[{}],
                    allow_auto_topic_creation=False)
     return [(each["leader_id"], each["replica_nodes"], sorted(each["isr_nodes"]),
              each.get("offline_replicas", []))
@@ -59,6 +66,12 @@ def behind_one_address(folder):
             yield cluster, (front[1], edge.port)
 
 
+def without_ids(leader, replicas, in_sync, offline, version):
+    if version == 0:  # it leaves dead brokers out, as in Kafka
+        replicas, offline = set(replicas) - set(offline), []
+    return leader, *(len(ids) * [VIRTUAL] for ids in (replicas, in_sync, offline))
+
+
 def expect_layouts(cluster, ports, topic, wanted):
     for port in ports:
         for software in SINGLE_VIEW:
@@ -66,6 +79,10 @@ def expect_layouts(cluster, ports, topic, wanted):
                 cluster.wait(f"{api} shows {wanted} to {software}",
                              lambda asked=(port, software, topic, api, version):
                              layout(*asked) == wanted)
+        for client in LOOKING_UP:
+            shown = layout(port, topic=topic, **client)
+            expect(shown == [without_ids(*each, client.get("version")) for each in wanted],
+                   f"{client} gets {shown}")
 
 
 def test_the_single_view_shows_the_replicas_that_a_dead_broker_takes_away(folder):
@@ -76,17 +93,6 @@ def test_the_single_view_shows_the_replicas_that_a_dead_broker_takes_away(folder
         expect_layouts(cluster, ports, "orders", [
             (VIRTUAL, [VIRTUAL, *others], [*sorted(others), VIRTUAL], [])
             for _, *others in PLACES["orders"]])
-        oldest = layout(ports[0], (), "orders", version=0)
-        expect(oldest == 3 * [(VIRTUAL, [VIRTUAL], [VIRTUAL], [])],
-               f"version 0 names replicas that are no brokers: {oldest}")
-
-        for port in ports:
-            for software, count in ((("confluent-kafka-python", "2.3.0-rdkafka-2.3.0"), 1),
-                                    (("confluent-kafka-python", "2.4.0-rdkafka-2.4.0"), 3),
-                                    (("confluent-kafka-javascript", "1.8.0-librdkafka-2.13.0"), 1),
-                                    (("confluent-kafka-javascript", "1.9.0-librdkafka-2.14.0"), 3)):
-                shown = layout(port, software, "orders")
-                expect(len(shown[0][1]) == count, f"{software} gets {shown}")
 
         cluster[3].kill()
         # The last partition has lost its preferred leader, which shows too.

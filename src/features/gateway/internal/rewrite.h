@@ -19,7 +19,7 @@ struct Sight {
   const tunnel::Tunnels* tunnels;
   View view;
   // False if the single view may name no other replica than its one node.
-  bool shows_followers;
+  bool names_followers;
 };
 
 using Rewrite = Answer (*)(const Sight& sight, const RequestContext& context, Answer original);

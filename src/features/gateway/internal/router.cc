@@ -130,14 +130,19 @@ rt::Task<Answer> Router::serve_through_view(Request request) {
   const RequestContext context = request.context;
   Answer original = co_await shard_->serve_request(std::move(request));
   const tunnel::Opening* edge = context.relayed;
-  // Clients of version 0 look every replica up in the list of brokers.
-  const bool shows_followers =
-      context.api_version > 0 && bears_unlisted_ &&
+  // Clients of Metadata's version 0 look every replica up in the list of brokers. So does
+  // kafka-go's Client, which names no software and by default has no client id.
+  const bool is_nameless = context.client_id.empty() && !copes_.has_value() &&
+                           (edge == nullptr || edge->software_name.empty());
+  const bool looks_up =
+      context.api_key == wire::ApiKey::kMetadata && (context.api_version == 0 || is_nameless);
+  const bool names_followers =
+      !looks_up && bears_unlisted_ &&
       (edge == nullptr || bears_unlisted_replicas(edge->software_name, edge->software_version));
   const Sight sight{.shard = shard_,
                     .tunnels = tunnels_,
                     .view = view(context),
-                    .shows_followers = shows_followers};
+                    .names_followers = names_followers};
   co_return rewrite_of(context.api_key)(sight, context, std::move(original));
 }
 

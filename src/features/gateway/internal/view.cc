@@ -46,21 +46,17 @@ void show_brokers(const View& view, std::vector<Broker>& brokers, base::BrokerId
 
 // The virtual node takes the leader's place, and the other replicas keep their ids. So each list
 // keeps its length, and the leader is first only where it is the preferred one. Clients bear ids
-// that are not in the list of brokers, because a dead broker's is not there either.
+// that are not in the list of brokers, because a dead broker's is not there either. For the few
+// that do not, the virtual node takes every place.
 template <class PartitionEntry>
-void show_partition(const View& view, PartitionEntry& partition) {
+void show_partition(const Sight& sight, PartitionEntry& partition) {
   const base::BrokerId leader = partition.leader_id;
-  partition.leader_id = view.node(leader);
+  partition.leader_id = sight.view.node(leader);
   for (auto* ids : {&partition.replica_nodes, &partition.isr_nodes, &partition.offline_replicas}) {
-    std::ranges::replace(*ids, leader, partition.leader_id);
+    std::ranges::replace_if(
+        *ids, [&](base::BrokerId id) { return id == leader || !sight.names_followers; },
+        kVirtualNode);
   }
-}
-
-void leave_out_followers(wire::MetadataResponse::MetadataResponsePartition& partition) {
-  for (auto* ids : {&partition.replica_nodes, &partition.isr_nodes}) {
-    if (!ids->empty()) *ids = {kVirtualNode};
-  }
-  partition.offline_replicas.clear();
 }
 
 void show(const Sight& sight, wire::MetadataResponse& response) {
@@ -69,17 +65,14 @@ void show(const Sight& sight, wire::MetadataResponse& response) {
   if (!view.is_single()) return;
   response.controller_id = view.node(response.controller_id);
   for (auto& topic : response.topics) {
-    for (auto& partition : topic.partitions) {
-      show_partition(view, partition);
-      if (!sight.shows_followers) leave_out_followers(partition);
-    }
+    for (auto& partition : topic.partitions) show_partition(sight, partition);
   }
 }
 
 void show(const Sight& sight, wire::DescribeTopicPartitionsResponse& response) {
   if (!sight.view.is_single()) return;
   for (auto& topic : response.topics) {
-    for (auto& partition : topic.partitions) show_partition(sight.view, partition);
+    for (auto& partition : topic.partitions) show_partition(sight, partition);
   }
 }
 
@@ -137,10 +130,12 @@ bool copes_with_real_view(std::string_view software, std::string_view version) {
   return good != kGoodSoftware.end() && told.release >= good->since;
 }
 
-// These bindings of librdkafka read through a null pointer when they describe such a topic.
+// franz-go sends DescribeLogDirs to each replica, and fails for an unknown one. The two bindings of
+// librdkafka read through a null pointer when they describe such a topic.
 bool bears_unlisted_replicas(std::string_view software, std::string_view version) {
   const std::pair<int, int> release = client_software(software, version).release;
-  return (software != "confluent-kafka-python" || release != std::pair(2, 3)) &&
+  return software != "kgo" &&
+         (software != "confluent-kafka-python" || release != std::pair(2, 3)) &&
          (software != "confluent-kafka-javascript" || release >= std::pair(1, 9));
 }
 
