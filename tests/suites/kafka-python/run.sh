@@ -27,6 +27,10 @@ sed -i -E 's/\.get\(timeout=1\)/.get(timeout=30)/; s/TIMEOUT_MS = 500$/TIMEOUT_M
            s/((bootstrap|position|delete_records)\(.*timeout_ms=)(500|1000)\)/\130000)/
            s/(poll\(.*timeout_ms=)2000\)/\130000)/' \
   test/integration/test_{admin,consumer,producer}_integration.py
+# A consumer that subscribes during its bootstrap never asks for its topic, also on Apache Kafka.
+# Without a given version, its constructor waits for the bootstrap.
+sed -i "/^def kafka_consumer_factory/,/yield factory/{/'api_version'/d}" \
+  test/integration/conftest.py
 # Their Kafka installation is looked for, and used only without KAFKA_URI.
 export KAFKA_URI=kafka://$broker KAFKA_ROOT=$PWD KAFKA_VERSION=4.3.0
 venv/bin/python3 -m pytest -v --color=no -p no:cacheprovider "${tests[@]/#/test/integration/}"
