@@ -123,6 +123,33 @@ def test_a_manager_of_topics_reads_what_it_has_asked_for(folder):
                        f"{client_id} sees {listed}")
 
 
+def sizes(port, software, client_id):
+    response = ask(port, software, "DescribeLogDirs", 2, client_id, topics=None)
+    return [partition["partition_size"] for each in response["results"] for topic in each["topics"]
+            if topic["name"] == "orders" for partition in topic["partitions"]]
+
+
+def test_kminion_adds_up_to_the_true_size_of_a_topic(folder):
+    with behind_one_address(folder) as (cluster, ports):
+        def expect_sizes(brokers):
+            true = [size for node in brokers for size in
+                    sizes(int(cluster[node].bootstrap.rpartition(":")[2]), (), "kminion")]
+            expect(len(true) == len(brokers) and min(true) > 100, true)
+            for port in ports:
+                expect(sizes(port, ("kgo", "v1.21.4"), "test") == true, "another client's sizes")
+                shares = [size for _ in brokers
+                          for size in sizes(port, ("kgo", "v1.20.6"), "kminion")]
+                expect(0 <= sum(true) - sum(shares) < len(shares), f"{shares} for {true}")
+
+        create(ports[0], (), "orders", places=[[1, 2, 3]])
+        cluster.wait_for_full_isr("orders")
+        cluster.run("produce", "orders", text="".join(f"{n}\n" for n in range(100)))
+        expect_sizes([1, 2, 3])
+        cluster[3].kill()
+        cluster.wait("it is fenced", lambda: layout(ports[0], (), "orders")[0][3] == [3])
+        expect_sizes([1, 2])
+
+
 def test_a_relayed_request_counts_once(folder):
     def counted(api):
         lines = [line.rpartition(" ") for node in cluster

@@ -5,7 +5,7 @@ import json
 import shutil
 
 from harness import expect, thorough
-from operators import GROUPS, RECORDS, Monitor, both_ways, fill
+from operators import GROUPS, PARTITIONS, RECORDS, Monitor, both_ways, fill
 
 RELEASE = "v2.3.5"
 
@@ -31,6 +31,16 @@ def expect_cluster(kminion, brokers):
     kminion.wait_for_values([1], "kminion_exporter_up")
 
 
+def expect_equal_sizes(kminions, replicas):
+    def sizes():
+        return [value for kminion in kminions.values() for _, value in kminion.series(
+            "kminion_kafka_topic_log_dir_size_total_bytes", topic_name="orders")]
+
+    found = kminions["haproxy"].wait("both have a size", lambda: len(both := sizes()) == 2 and both)
+    # Each broker's share of a replica is rounded down.
+    expect(0 <= found[0] - found[1] < replicas * PARTITIONS * replicas < found[0], found)
+
+
 @thorough
 def test_it_sees_a_dead_broker_and_each_group_once(folder):
     with both_ways(folder) as (cluster, ways), contextlib.ExitStack() as running:
@@ -46,6 +56,8 @@ def test_it_sees_a_dead_broker_and_each_group_once(folder):
             probed = cluster.partitions(f"probe-{way}")
             expect(sorted((each["replicas"][0], len(each["replicas"])) for each in probed)
                    == [(1, 2), (2, 2), (3, 2)], probed)
+        expect_equal_sizes(kminions, 3)
         cluster[3].kill()
         for kminion in kminions.values():
             expect_cluster(kminion, 2)
+        expect_equal_sizes(kminions, 2)

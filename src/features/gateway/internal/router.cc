@@ -151,7 +151,11 @@ rt::Task<Answer> Router::serve_parts(Request request, Routing routing) {
   const ImagePtr image = shard_->image();
   const base::BrokerId self = shard_->node_id();
   const Cutting cutting{
-      .shard = shard_, .request = &request, .places = {*image, self}, .intended = intended_};
+      .shard = shard_,
+      .request = &request,
+      .places = {*image, self},
+      .intended = intended_,
+      .adds_up_sizes = adds_up_sizes(context.client_id) && !view(context).is_single()};
   Split split = splitter_of(context.api_key, routing)(cutting);
   if (split.refusal) co_return std::move(*split.refusal);
   std::vector<std::optional<Targets::Sent>> sent(split.parts.size());

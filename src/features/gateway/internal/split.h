@@ -23,6 +23,7 @@ struct Cutting {
   const Request* request;
   Places places;
   base::BrokerId intended;  // the node that the client meant to reach; negative when not known
+  bool adds_up_sizes;       // the client asks each real broker for sizes, and adds them up
 };
 
 struct Part {
@@ -98,7 +99,8 @@ Split split_by(const Cutting& cutting, void (*sift)(Message&, Sieve&), Merge mer
 }
 
 // A Merge. `kAdd` moves what one node has responded into the whole response.
-template <class Response, void (*kAdd)(Response& whole, Response& part, base::BrokerId node)>
+template <class Response, void (*kAdd)(Response& whole, Response& part, base::BrokerId node),
+          void (*kFinish)(Response& whole, std::size_t parts) = nullptr>
 std::optional<Answer> merge_by(const Cutting& cutting, std::span<const PartResponse> responses) {
   const RequestContext& context = cutting.request->context;
   Response whole;
@@ -111,6 +113,7 @@ std::optional<Answer> merge_by(const Cutting& cutting, std::span<const PartRespo
     }
     kAdd(whole, part, response.node);
   }
+  if constexpr (kFinish != nullptr) kFinish(whole, responses.size());
   return throttled_answer(*cutting.shard, context, whole, throttle);
 }
 

@@ -163,6 +163,18 @@ void add_directories(wire::DescribeLogDirsResponse& whole, wire::DescribeLogDirs
   if (balancing) whole.unknown_tags.push_back(wire::balance_status_tag(*balancing));
 }
 
+// The client will add up one such response for each broker, and does not say which broker it means.
+// An equal share in each keeps its sums true. It sees the brokers' mean as the size of each.
+void share_sizes(wire::DescribeLogDirsResponse& whole, std::size_t brokers) {
+  for (auto& result : whole.results) {
+    for (auto& topic : result.topics) {
+      for (auto& partition : topic.partitions) {
+        partition.partition_size /= static_cast<std::int64_t>(brokers);
+      }
+    }
+  }
+}
+
 void add_groups(wire::ListGroupsResponse& whole, wire::ListGroupsResponse& part,
                 base::BrokerId /*node*/) {
   keep_first_error(whole, part);
@@ -198,6 +210,15 @@ Split split_list(const Cutting& cutting) {
   return ask_all(cutting, &merge_by<Response, kAdd>);
 }
 
+Split split_directories(const Cutting& cutting) {
+  using Response = wire::DescribeLogDirsResponse;
+  Split split = split_list<wire::DescribeLogDirsRequest, Response, &add_directories>(cutting);
+  if (split.merge != nullptr && cutting.adds_up_sizes) {
+    split.merge = &merge_by<Response, &add_directories, &share_sizes>;
+  }
+  return split;
+}
+
 }  // namespace
 
 Splitter named_node_splitter(wire::ApiKey key) {
@@ -228,8 +249,7 @@ Splitter all_nodes_splitter(wire::ApiKey key) {
       return &split_list<wire::ListTransactionsRequest, wire::ListTransactionsResponse,
                          &add_transactions>;
     case wire::ApiKey::kDescribeLogDirs:
-      return &split_list<wire::DescribeLogDirsRequest, wire::DescribeLogDirsResponse,
-                         &add_directories>;
+      return &split_directories;
     default:
       return nullptr;
   }

@@ -144,6 +144,8 @@ bool needs_real_view(std::string_view client_id) {
                              [&](std::string_view start) { return client_id.starts_with(start); });
 }
 
+bool adds_up_sizes(std::string_view client_id) { return client_id.starts_with("kminion"); }
+
 void keep_common_versions(wire::ApiVersionsResponse& ours,
                           const wire::ApiVersionsResponse& theirs) {
   using Range = wire::ApiVersionsResponse::ApiVersion;

@@ -25,6 +25,8 @@ inline constexpr base::BrokerId kVirtualNode{1'000'000'000};
 [[nodiscard]] bool bears_unlisted_replicas(std::string_view software, std::string_view version);
 // Whether the client id is that of a program which cannot do its work without the list of brokers.
 [[nodiscard]] bool needs_real_view(std::string_view client_id);
+// Whether it is that of a program which adds up the sizes that it gets from each broker.
+[[nodiscard]] bool adds_up_sizes(std::string_view client_id);
 
 class View {
  public:
