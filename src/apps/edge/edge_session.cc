@@ -141,7 +141,8 @@ class EdgeSession final : public broker::Session {
   EdgeSession(EdgeProcessor& edge, broker::ClientConnection& connection)
       : edge_(&edge),
         carried_(std::make_shared<Carried>(edge.loop())),
-        place_(edge.clients_.insert(edge.clients_.end(), &connection)) {
+        place_(edge.clients_.insert(edge.clients_.end(), &connection)),
+        in_line_(edge.loop()) {
     carried_->connection = &connection;
   }
   EdgeSession(const EdgeSession&) = delete;
@@ -167,6 +168,9 @@ class EdgeSession final : public broker::Session {
   EdgeProcessor* edge_;
   std::shared_ptr<Carried> carried_;
   std::list<broker::ClientConnection*>::iterator place_;
+  // A connection has one pass, which stands for one response. All its overlapping fetches would get
+  // in with it, so only one of them waits in line, and the next one comes after its response.
+  rt::Mutex in_line_;
   base::SharedBytes introduction_;  // the client's last ApiVersions request
   bool introduced_ = false;
   std::optional<std::size_t> last_fetch_bytes_;  // of the response
@@ -267,12 +271,14 @@ rt::Task<broker::Answer> EdgeSession::relay(broker::Request* asked, std::size_t 
   const broker::RequestContext& context = request.context;
   const base::ByteChain frame = within_memory(request, *edge_);
   broker::AnswerBudget::Hold hold(edge_->answer_budget());
-  if (turn > 0) {
+  std::optional<rt::Mutex::Guard> in_line;
+  if (turn > 0 && !hold.try_batch(turn)) {
+    in_line.emplace(co_await in_line_.lock());
     co_await edge_->answer_budget().wait_for_batch(&hold, turn, context.peer_gone,
                                                    request.recipient);
-    // The rest of a larger pass would count as room for others, and vanish with the response.
-    if (request.recipient != nullptr) request.recipient->pass.shrink_to(turn);
   }
+  // The rest of a larger pass would count as room for others, and vanish with the response.
+  if (turn > 0 && request.recipient != nullptr) request.recipient->pass.shrink_to(turn);
   if (carried_->ended || (carried_->stream == nullptr && !open_stream(context)))
     co_return hang_up();
   if (!introduced_) introduce();
