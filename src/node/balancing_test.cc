@@ -35,6 +35,9 @@ class Balancing : public ::testing::Test {
     fill("t", 40);
     set("moldau.balance.rate", rate);
     turn_on();
+    begin_move();
+  }
+  void begin_move() {
     wire::AlterPartitionReassignmentsRequest request;
     request.topics.emplace_back().name = base::TopicName("t");
     request.topics[0].partitions.emplace_back().replicas = {base::BrokerId(1), base::BrokerId(3)};
@@ -158,9 +161,23 @@ TEST_F(Balancing, AnOperatorsThrottleTakesPrecedence) {
   EXPECT_TRUE(ends_on({1, 3}, 5s));
 }
 
-TEST_F(Balancing, WithoutItARunningMoveEndsUnthrottled) {
+TEST_F(Balancing, AMoveKeepsItsRateWhenItIsTurnedOffAlsoThroughARestart) {
   begin_slow_move();
   set("moldau.balance.enable", "false");
+  EXPECT_FALSE(ends_on({1, 3}, 5s));
+  cluster.stop(3);
+  cluster.restart(3);
+  EXPECT_FALSE(ends_on({1, 3}, 15s));
+  set("moldau.balance.rate", "10000000");
+  EXPECT_TRUE(ends_on({1, 3}, 5s));
+}
+
+TEST_F(Balancing, AMoveThatBeginsWhileItIsOffHasNoRate) {
+  cluster.create("t", {1, 2});
+  fill("t", 40);
+  set("moldau.balance.rate", "1");
+  set("moldau.balance.enable", "false");
+  begin_move();
   EXPECT_TRUE(ends_on({1, 3}, 5s));
 }
 

@@ -16,6 +16,7 @@ void Broker::follow_configs(const config::Layers& layers) {
   throttles_.leader.set_rate(config::resolve_leader_throttle(layers));
   throttles_.follower.set_rate(config::resolve_follower_throttle(layers));
   throttles_.new_replicas.set_rate(config::resolve_balance(layers).rate);
+  throttles_.balancing_is_set = layers.is_set(config::kBalanceEnableKey);
   const auto slow = config::resolve_slow_request_time(layers);
   for (const auto& shard : shards_) shard->slow_requests().set_threshold(slow);
   const bool verifies = config::resolve_txn_verification(layers);

@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "config/residency.h"
 #include "metadata/controller_racks.h"
 #include "metadata/rack_rules.h"
 #include "rt/sleep.h"
@@ -58,11 +59,18 @@ rt::Task<std::optional<bool>> can_lose_a_site(Broker* broker, metadata::SiteKind
   for (const auto& [id, topic] : image->topics()) {
     // The publisher would remember the settings of a topic that was deleted during a pause.
     if (broker->image()->topic(id) == nullptr) continue;
+    const auto& settings = image->configs(metadata::ResourceType::kTopic, topic->name.view());
+    if (kind == metadata::SiteKind::kRegion &&
+        config::Residency::of_topic(settings).names_one_region()) {
+      continue;
+    }
     const metadata::Minimum minimum = metadata::minimum_of(
         *image, topic->name.view(), broker->publisher().topic_config(*topic)->min_insync_replicas);
     for (const auto& [index, partition] : topic->partitions) {
+      std::vector<base::BrokerId> replicas = partition.replicas.to_vector();
+      for (const base::BrokerId added : partition.adding_replicas) std::erase(replicas, added);
       if (!partition.has_leader() ||
-          !loss.of_partition(partition.replicas.span(), partition.isr.span(), minimum).none()) {
+          !loss.of_partition(replicas, partition.isr.span(), minimum).none()) {
         co_return false;
       }
       if (++judged % kVerdictsInTurn == 0) co_await rt::sleep_for(broker->loop0(), {});

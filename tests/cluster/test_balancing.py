@@ -1,5 +1,6 @@
 """A cluster balances itself while a client counts its records."""
 
+import json
 import time
 
 from balanced import (SETTINGS, STANDING_MOVES, TOPIC, Counted, add_broker, replicas, set_balance,
@@ -116,4 +117,78 @@ def test_a_replica_that_is_being_added_is_no_problem(folder):
         write_batches(cluster, 2)
         for kind in ("under-replicated", "under-min-isr"):
             expect(cluster[1].metric(f'moldau_problems{{kind="{kind}"}}') == 0, kind)
+        seen = cluster.query("cluster")
+        expect(seen["healthy"] and seen["partitions_short_of_replicas"] == 0, seen)
+        findings = json.loads(cluster.run("check", "--json", status=None).stdout)
+        expect(not {"under-replicated", "below-min-isr"} & {each["rule"] for each in findings},
+               findings)
+        listed = {each["topic"]: each["replicas"] for each in cluster.query("topic", "list")}
+        expect(listed[TOPIC] == 1, listed)
         expect(cluster.query("cluster", "moves"), "the move has ended")
+
+
+def test_a_move_within_a_rack_keeps_the_verdict(folder):
+    cluster = Balanced(folder, 3, STANDING_MOVES | {"min.insync.replicas": 2})
+    for node in cluster:
+        node.settings["broker.rack"] = f"r{node.id}/a"
+    with cluster:
+        cluster.create_topic(TOPIC, 2)
+        write_batches(cluster, 2)
+        add_broker(cluster, {"broker.rack": "r1/a"})
+        cluster.wait("every broker knows of a move", lambda: all(
+            any(len(each["replicas"]) == 4 for each in cluster.partitions(TOPIC, node))
+            for node in cluster))
+        cluster.wait("the cluster is healthy, and could lose a rack or a region", lambda: all(
+            map(cluster.query("cluster").get, ("healthy", "can_lose_a_rack", "can_lose_a_region"))))
+        cluster.wait("the metric agrees", lambda: "\nmoldau_can_lose_a_rack 1" in
+                     cluster.active_controller().get("/metrics")[1])
+        expect(cluster.query("cluster", "moves"), "the move has ended")
+
+
+@guards("moves")
+def test_a_replaced_node_keeps_the_replicas_that_it_is_copying(folder):
+    slow = {"replica.fetch.max.bytes": 1}
+    with Balanced(folder, ["broker,controller", "broker", "broker", "broker"], slow) as cluster:
+        cluster.create_topic(TOPIC, 4)
+        wait_for_shares(cluster, {1: 3, 2: 3, 3: 3, 4: 3})
+        write_batches(cluster, 4)
+        before = replicas(cluster)
+        throttled = ",".join(f"{index}:4" for index in range(4))
+        cluster.set_on_all_brokers("topic", TOPIC, "follower.replication.throttled.replicas",
+                                   throttled)
+        cluster.set_on_all_brokers("broker", "all", "follower.replication.throttled.rate", "1")
+        cluster[4].kill()
+        cluster.wait_until_out_of_isr(cluster[4], TOPIC)
+        cluster[4].erase()
+        cluster[4].format()
+        cluster.start(cluster[4])
+        set_balance(cluster, "down.ms", 2000)
+        time.sleep(2 + SOME_ROUNDS_SECONDS)
+        expect(any(len(each["isr"]) == 2 for each in cluster.partitions(TOPIC)), "it has caught up")
+        expect(replicas(cluster) == before, f"{before} became {replicas(cluster)}")
+        cluster.set_on_all_brokers("broker", "all", "follower.replication.throttled.rate",
+                                   "100000000")
+        cluster.wait_for_full_isr(TOPIC)
+        cluster.wait_for_equal_replicas(TOPIC)
+
+
+@guards("moves")
+def test_new_brokers_get_their_share_of_the_bytes(folder):
+    def is_even():
+        sizes = [sum(each["data_bytes"] for each in broker["dirs"])
+                 for broker in cluster.query("cluster")["brokers"]]
+        return all(abs(size * len(sizes) / sum(sizes) - 1) <= 0.1 for size in sizes)
+
+    with Balanced(folder, ["broker,controller", "broker"]) as cluster:
+        kilobytes = (8000, 6000, 4000, 3000, 2000, 1000, 500, 200, 100, 50, 20, 8)
+        cluster.create_topic(TOPIC, len(kilobytes), "--replication-factor", 2)
+        for partition, size in enumerate(kilobytes):
+            cluster.run("produce", TOPIC, "--partition", partition,
+                        text=("v" * 2000 + "\n") * (size // 2))
+        add_broker(cluster)
+        add_broker(cluster)
+        cluster.wait("the bytes are even, and nothing moves",
+                     lambda: is_even() and cluster.query("cluster")["balancing"] == "idle")
+        wait_for_shares(cluster, {1: 6, 2: 6, 3: 6, 4: 6})
+        found = cluster.run("consume", TOPIC, "--from", "beginning", "--exit").stdout.count("\n")
+        expect(found == sum(kilobytes) // 2, f"{found} records")

@@ -1,8 +1,10 @@
 """The commands that plan moves, with rules for racks and beside balancing."""
 
+import json
 import subprocess
 
-from harness import COMBINED, MOLDAU, PATIENT_QUERY_SECONDS, WAIT_SECONDS_MAX, Cluster, expect
+from harness import (COMBINED, MOLDAU, PATIENT_QUERY_SECONDS, WAIT_SECONDS_MAX, Cluster, expect,
+                     guards)
 from test_hidden_topics import HidingCluster
 from test_resizing import SMALL, fill, read, refuses
 
@@ -20,12 +22,18 @@ def replicas(cluster, topic):
 def test_plans_and_new_partitions_keep_the_regions(folder):
     cluster = Cluster(folder, [COMBINED, "broker", "broker"], ANY_DISK)
     cluster.query_seconds = PATIENT_QUERY_SECONDS
-    for node, rack in zip(cluster, ("eu/a", "eu/b", "us/a"), strict=True):
+    for node, rack in zip(cluster, ("eu/a", "eu/b", "eu/c"), strict=True):
         node.settings["broker.rack"] = rack
     with cluster:
         written = fill(cluster, "old", "--replication-factor", 2)
-        expect("WHY" in cluster.run("cluster", "rebalance", "--regions").stdout, "no reasons")
-        plan = cluster.query("cluster", "rebalance", "--regions")
+        cluster[3].stop()
+        cluster[3].settings["broker.rack"] = "us/a"
+        cluster.start(cluster[3])
+        cluster.wait_for_full_isr("old")
+        cluster.create_topic("born", 6, "--replication-factor", 2)
+        expect(all(3 in each for each in replicas(cluster, "born")), "a new topic is in one region")
+        expect("WHY" in cluster.run("cluster", "rebalance").stdout, "no reasons")
+        plan = cluster.query("cluster", "rebalance")
         expect("rack" in {move["why"] for move in plan["moves"]} and not plan["obstacles"], plan)
         cluster.run("cluster", "rebalance", "--regions", "--execute")
         cluster.set_on_all_brokers("topic", "old", REGIONS, "2")
@@ -33,6 +41,10 @@ def test_plans_and_new_partitions_keep_the_regions(folder):
         refuses(cluster, "needs replicas in 2 regions", "remove", 3)
         expect(REGIONS in cluster.run("topic", "alter", "old", "-r", 1, status=1).stderr, "no rule")
 
+        for racks, warns in (("us,ue", True), ("us,eu/a", False)):
+            said = cluster.run("config", "set", "topic", "old", f"moldau.leader.racks={racks}",
+                               "--dry-run").stderr
+            expect(("names ue, but no broker" in said) if warns else not said, said)
         cluster.set_on_all_brokers("broker", "all", "moldau.leader.racks", "us")
         cluster.create_topic("new", 3, "--replication-factor", 2, "--config", f"{REGIONS}=2")
         cluster.run("topic", "alter", "new", "--partitions", 6)
@@ -44,8 +56,12 @@ def test_plans_and_new_partitions_keep_the_regions(folder):
         cluster.wait("each record is read once", lambda: read(cluster, "old") == written)
 
         cluster.create_topic("wide", 1, "--config", f"{REGIONS}=2")
+        raising = ("config", "set", "broker", "all", f"{REGIONS}=2", "--dry-run")
+        expect(not cluster.run(*raising).stderr, "a warning in a healthy cluster")
         cluster[3].stop()
         cluster.wait_until_out_of_isr(cluster[3], "wide")
+        cluster.wait("a warning", lambda: "acks=all fails for 1 topic (born)" in
+                     cluster.run(*raising).stderr)
         with subprocess.Popen([MOLDAU, "topic", "alter", "wide", "-r", "2", "-b",
                                cluster[1].bootstrap], stdout=subprocess.DEVNULL) as alter:
             try:
@@ -55,6 +71,23 @@ def test_plans_and_new_partitions_keep_the_regions(folder):
                 expect(alter.wait(WAIT_SECONDS_MAX) == 0, "the move has failed")
             finally:
                 alter.kill()
+
+
+@guards("moves")
+def test_a_partition_without_a_leader_keeps_no_other_from_draining(folder):
+    with Cluster(folder, [COMBINED, "broker", "broker"], ANY_DISK) as cluster:
+        written = fill(cluster, "orders", "--replication-factor", 2)
+        cluster.create_topic("single", 3, "--replication-factor", 1)
+        stuck = replicas(cluster, "single").index([3])
+        cluster[3].stop()
+        cluster.wait_until_out_of_isr(cluster[3], "orders")
+        done = cluster.run("cluster", "drain", 3, "--execute", "--json", status=1)
+        expect(f"single-{stuck} has no leader" in done.stderr, done.stderr)
+        expect(not json.loads(done.stdout)["done"], done.stdout)
+        cluster.wait("orders has left broker 3",
+                     lambda: all(3 not in each for each in replicas(cluster, "orders")))
+        expect(replicas(cluster, "single")[stuck] == [3], "the only copy was given up")
+        cluster.wait("each record is read once", lambda: read(cluster, "orders") == written)
 
 
 def test_a_drained_broker_is_cordoned_until_it_is_removed(folder):

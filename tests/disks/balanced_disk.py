@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """One of three brokers has a small disk, which another program fills. Balancing relieves it.
+That broker then gets a second disk, on which the replicas of a dead broker are rebuilt.
 
 usage: unshare --mount [--map-root-user] tests/disks/balanced_disk.py LOG_FOLDER
 
@@ -54,22 +55,49 @@ def relieve(cluster):
     cluster.wait_for_equal_replicas("bulk")
 
 
+def mount(folder, size):
+    folder.mkdir(exist_ok=True)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", folder], check=True)
+
+
+def rebuild_on_an_added_disk(cluster):
+    third = cluster[3]
+    disk = shutil.disk_usage(third.data)
+    # Within five points of the limit, and too full for a replica of bulk.
+    with open(third.data / "other", "r+b") as other:
+        other.truncate(0)
+        other.write(bytes(disk.total * 77 // 100 - shutil.disk_usage(third.data).used))
+    third.stop()
+    added = third.data.with_name("added")
+    mount(added, "256m")
+    third.settings["log.dirs"] = f"{third.data},{added}"
+    third.format("--ignore-formatted")
+    cluster.start(third)
+    cluster.create_topic("small", 12)
+    cluster.wait_for_full_isr("bulk", TOPIC)
+    cluster[2].kill()
+    set_balance(cluster, "down.ms", 1000)
+    cluster.wait("the dead broker has no replica", lambda: all(
+        set(each["isr"]) == set(each["replicas"]) == {1, 3}
+        for topic in ("bulk", "small", TOPIC) for each in cluster.partitions(topic)))
+    expect(list(added.glob("bulk-*")), "the added disk is not used")
+
+
 def main():
     folder = pathlib.Path(sys.argv[1]).resolve() / "balanced_disk"
     shutil.rmtree(folder, ignore_errors=True)
-    settings = {**SETTINGS, "default.replication.factor": 2}
+    settings = {**SETTINGS, "default.replication.factor": 2, "min.insync.replicas": 1}
     del settings["moldau.balance.disk.percent"]
     with Cluster(folder, ["broker,controller", "broker", "broker"], settings,
                  start=False) as cluster:
         cluster.query_seconds = PATIENT_QUERY_SECONDS
         for node, size in zip(cluster, ("256m", "256m", "96m"), strict=True):
-            node.data.mkdir(exist_ok=True)
-            subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", node.data],
-                           check=True)
+            mount(node.data, size)
         cluster.format()
         cluster.start()
         relieve(cluster)
-    print("1 passed, 0 failed, 0 skipped")
+        rebuild_on_an_added_disk(cluster)
+    print("2 passed, 0 failed, 0 skipped")
 
 
 if __name__ == "__main__":

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "base/secret.h"
+#include "cmd/moldau/admin/rack_warnings.h"
 #include "cmd/moldau/check/schema_findings.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
@@ -177,6 +178,9 @@ rt::Task<int> change_settings(client::Cluster& cluster, const ConfigOptions& opt
     }
   }
   co_await warn_of_unchecked_schemas(&cluster, name, new_schema_rule(*before, changes));
+  if (kind == ConfigResource::kTopic || (kind == ConfigResource::kBroker && name.empty())) {
+    co_await warn_of_rack_settings(&cluster, name, std::move(changes));
+  }
   co_return kExitDone;
 }
 

@@ -5,6 +5,7 @@
 
 #include "client/admin.h"
 #include "client/settings_admin.h"
+#include "cmd/moldau/admin/rack_warnings.h"
 #include "cmd/moldau/admin/topic_fork.h"
 #include "cmd/moldau/admin/topic_trim.h"
 #include "cmd/moldau/check/schema_findings.h"
@@ -16,6 +17,7 @@
 #include "cmd/moldau/moves/move_run.h"
 #include "cmd/moldau/usage/value_checks.h"
 #include "config/audit_topic.h"
+#include "config/rack_settings.h"
 #include "survey/units.h"
 
 namespace moldau::cmd {
@@ -114,6 +116,10 @@ rt::Task<int> create(client::Cluster& cluster, const TopicOptions& options) {
   for (const client::TopicOutcome& one : *outcomes) {
     if (one.result) co_await warn_of_unchecked_schemas(&cluster, one.name.value(), settings);
   }
+  if (const auto racks = settings.find(config::kLeaderRacksKey); racks != settings.end()) {
+    std::vector<client::SettingChange> changes{{.name = racks->first, .value = racks->second}};
+    co_await warn_of_rack_settings(&cluster, options.names.front(), std::move(changes));
+  }
   co_return report(*outcomes, options, options.only_check ? "would create" : "created",
                    wire::ErrorCode::kTopicAlreadyExists);
 }
@@ -186,7 +192,7 @@ rt::Task<int> list(client::Cluster& cluster, const TopicOptions& options) {
   Table table({"TOPIC", ">PARTITIONS", ">REPLICAS", "ID"});
   for (const client::TopicInfo& topic : *topics) {
     const std::size_t replicas =
-        topic.partitions.empty() ? 0 : topic.partitions.front().replicas.size();
+        topic.partitions.empty() ? 0 : topic.partitions.front().counted_replicas().size();
     table.add({topic.name.value(), std::to_string(topic.partitions.size()),
                std::to_string(replicas), topic.id.to_string()});
     documents.push_back(json::object{{"topic", topic.name.value()},

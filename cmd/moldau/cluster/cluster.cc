@@ -91,7 +91,7 @@ std::string outage_text(const survey::ClusterFacts& facts) {
 void print_health(const std::string& outage, const survey::Findings& findings) {
   if (!outage.empty()) {
     std::cout << coloured(outage, Colour::kRed) << "; `moldau check` says which, and what to do\n";
-  } else if (findings.empty()) {
+  } else if (!survey::ends_health(findings)) {
     std::cout << coloured("healthy", Colour::kGreen) << "; `moldau check` runs more checks\n";
   }
   for (const survey::Finding& finding : findings) {
@@ -205,7 +205,7 @@ rt::Task<int> show_overview(client::Cluster& cluster, const ClusterCommand& opti
     add_rack_loss(racks, document);
     document["balancing"] = balancing.empty() ? json::value() : json::value(balancing);
     document["quorum_lost"] = quorum_lost;
-    document["healthy"] = outage.empty() && findings.empty();
+    document["healthy"] = outage.empty() && !survey::ends_health(findings);
     document["findings"] = findings_document(findings);
     print_json(document);
   } else if (quorum_lost) {

@@ -3,6 +3,7 @@
 #include <iostream>
 
 #include "cmd/moldau/common/output.h"
+#include "survey/finding.h"
 
 namespace moldau::cmd {
 namespace {
@@ -49,6 +50,10 @@ void print_rack_loss(const survey::RackVerdict& verdict) {
     std::cout << "The cluster could lose " << safe << " safely.\n";
   }
   print_risks(sites_with(verdict, false), verdict.risks);
+  if (!verdict.topics_in_one_region.empty()) {
+    std::cout << "Not checked: the loss of the one region that moldau.residency allows for "
+              << survey::some_of(verdict.topics_in_one_region) << "\n";
+  }
   if (verdict.unknown_racks) {
     std::cout << "Not checked: the loss of a rack, because " << verdict.unknown_racks->what << "; "
               << verdict.unknown_racks->fix << "\n";
@@ -61,6 +66,8 @@ void add_rack_loss(const survey::RackVerdict& verdict, boost::json::object& docu
   };
   document["can_lose_a_rack"] = or_null(verdict.can_lose_a_rack);
   document["can_lose_a_region"] = or_null(verdict.can_lose_a_region);
+  document["topics_in_one_region"] =
+      boost::json::array(verdict.topics_in_one_region.begin(), verdict.topics_in_one_region.end());
   document["rack_loss_risks"] = risks_document(verdict.risks);
 }
 

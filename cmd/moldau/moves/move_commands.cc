@@ -20,6 +20,7 @@
 #include "cmd/moldau/usage/value_checks.h"
 #include "config/balance_settings.h"
 #include "config/replication_floor.h"
+#include "survey/finding.h"
 
 namespace moldau::cmd {
 namespace {
@@ -59,8 +60,8 @@ PlanResult plan_whole_cluster(PlanInput input, const MoveOptions& options) {
     broker.excluded = excluded.contains(broker.id);
   }
   input.settings.regions = options.regions;
-  if (input.balancing() && (options.regions || !excluded.empty())) {
-    print_error("balancing is on, and may undo what --regions or --exclude achieves");
+  if (input.balancing() && !excluded.empty()) {
+    print_error("balancing is on, and may undo what --exclude achieves");
   }
   balance::Plan plan = balance::plan_rebalance(input.placement, input.settings);
   if (input.has_disk_limit) return plan;
@@ -116,6 +117,31 @@ rt::Task<int> rebalance_cluster(client::Cluster* cluster, const MoveOptions* opt
   co_return kExitFailed;
 }
 
+// A partition without a leader stays, and keeps no other from moving.
+PlanResult plan_what_can_leave(PlanInput input, const std::set<base::BrokerId>& leaving) {
+  std::vector<std::string> stuck;
+  BrokerIds holders;
+  std::erase_if(input.placement.partitions, [&](const PlacedPartition& one) {
+    if (one.leader != base::kNoBroker || one.moving() ||
+        std::ranges::find_first_of(one.replicas, leaving) == one.replicas.end()) {
+      return false;
+    }
+    if (stuck.empty()) holders = one.replicas;
+    stuck.push_back(one.id.to_string());
+    return true;
+  });
+  balance::Plan plan = TRY(as_plan(balance::plan_drain(input.placement, leaving, input.settings)));
+  if (stuck.empty()) return plan;
+  plan.obstacles.push_back(
+      {.goal = balance::Reason::kDrain,
+       .what =
+           fmt::format("{} {} no leader, so the drain leaves {} in place", survey::some_of(stuck),
+                       stuck.size() == 1 ? "has" : "have", stuck.size() == 1 ? "it" : "them"),
+       .fix = fmt::format("start one of the brokers of {} ({}), and run the command again",
+                          stuck.front(), broker_list(holders))});
+  return plan;
+}
+
 rt::Task<int> drain_brokers(client::Cluster* cluster, const MoveOptions* options,
                             rt::StopToken interrupted) {
   MoveRequest request = options->request();
@@ -123,7 +149,7 @@ rt::Task<int> drain_brokers(client::Cluster* cluster, const MoveOptions* options
   request.plan = [options, &balancing](const PlanInput& input) -> PlanResult {
     balancing = input.balancing();
     const auto leaving = TRY(known_brokers(input.placement, options->brokers));
-    return as_plan(balance::plan_drain(input.placement, leaving, input.settings));
+    return plan_what_can_leave(input, leaving);
   };
   request.emptied = BrokerIds(options->brokers.begin(), options->brokers.end());
   request.hidden = hidden_replicas_on(request.emptied);
@@ -224,10 +250,10 @@ void add_move_commands(CLI::App& cluster, ClientOptions& client, Action& action)
   add_execute_options(*command, *options);
   command->footer("Example:\n  moldau cluster replicate --execute --throttle 50MB");
 
-  command =
-      add("rebalance", "Spread replicas and leaders evenly over the brokers", &rebalance_cluster);
+  command = add("rebalance", "Spread replicas, bytes and leaders evenly over the brokers",
+                &rebalance_cluster);
   command->add_flag("--regions", options->regions,
-                    "Spread every topic over regions first, then racks");
+                    "Spread over regions even where a rack could then not be lost");
   command->add_option("--exclude", options->brokers, "Brokers that neither give nor get replicas")
       ->delimiter(',')
       ->check(zero_or_more());

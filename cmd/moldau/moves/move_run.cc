@@ -227,6 +227,11 @@ rt::Task<int> run_moves(client::Cluster* cluster, MoveRequest request, rt::StopT
       print_error(whole.error().message);
     }
   }
+  for (const balance::Obstacle& obstacle : planned->plan.obstacles) {
+    if (obstacle.goal != balance::Reason::kDrain || !result) continue;
+    result =
+        client::fail(wire::ErrorCode::kLeaderNotAvailable, obstacle.what + "; " + obstacle.fix);
+  }
   if (request.json) {
     print_json(move_plan_document(planned->plan, request.execute && result));
   } else if (needed && !request.execute) {

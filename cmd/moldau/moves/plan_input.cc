@@ -147,6 +147,7 @@ void add_topic_rules(TopicSettings settings, const config::BalanceSettings& bala
     metadata::Minimum& minimum = minimums[name] = metadata::stored_minimum(values, {});
     minimum.replicas = std::max(std::atoi(values[survey::kMinIsrKey].c_str()), 1);
     placement.topics[name] = {
+        .min_replicas = minimum.replicas,
         .min_racks = minimum.racks,
         .min_regions = minimum.regions,
         .leader_racks = config::split_list(values[std::string(config::kLeaderRacksKey)]),
@@ -204,6 +205,7 @@ rt::Task<client::ClientResult<PlanInput>> read_plan_input(client::Cluster* clust
     broker.rack = listed.rack.value_or("");
     if (listed.is_fenced) continue;
     broker.down_for.reset();
+    broker.avoids_full_disks = settings.enabled;
     if (const auto found = disks.find(broker.id); found != disks.end())
       broker.disks = found->second.disks;
     broker.available = !std::ranges::all_of(broker.disks, &balance::Disk::cordoned);

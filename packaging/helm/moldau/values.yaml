@@ -23,11 +23,11 @@ racks:
   # Kubernetes 1.35 copies the zone's label from the machine to the pod. Set this if something else
   # does, on an older version or for another label.
   podsHaveLabel: false
-  # Experimental. These two count for a new cluster. After that, use moldau config set broker all.
+  # These two count for a new cluster. After that, use moldau config set broker all.
   minInSync: 1  # moldau.min.insync.racks: the zones that a commit needs.
   leaders: []   # moldau.leader.racks: the zones that should lead, best first.
 
-# Experimental. The cluster fills new brokers, rebuilds the replicas of dead ones and relieves disks.
+# The cluster fills new brokers, rebuilds the replicas of dead ones and relieves disks.
 # The other keys moldau.balance.* go into settings.
 balancing:
   enabled: false

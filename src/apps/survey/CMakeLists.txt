@@ -1,1 +1,1 @@
-add_module(survey DEPS base config rt wire record security metadata client server apis)
+add_module(survey DEPS base config rt wire record security metadata client server apis balance)

@@ -60,7 +60,7 @@ PartitionCounts ClusterFacts::partitions() const {
       ++counts.partitions;
       if (partition.leader == base::kNoBroker) {
         ++counts.leaderless;
-      } else if (partition.isr.size() < partition.replicas.size()) {
+      } else if (partition.is_under_replicated()) {
         ++counts.short_of_replicas;
       }
     }
@@ -80,9 +80,7 @@ rt::Task<client::ClientResult<void>> add_hidden_topics(client::Cluster* cluster,
     topic.name = base::TopicName("(hidden topic " + std::to_string(facts->hidden.size() + 1) + ")");
     topic.internal = entry.is_internal;
     for (const auto& partition : entry.partitions) {
-      topic.partitions.push_back({.leader = partition.leader_id,
-                                  .replicas = partition.replica_nodes,
-                                  .isr = partition.isr_nodes});
+      topic.partitions.push_back(client::PartitionInfo::of(partition));
     }
     const metadata::Minimum rule = metadata::hidden_rack_rule_in(entry.unknown_tags);
     facts->hidden[topic.name] = {.value = wire::hidden_min_isr_in(entry.unknown_tags),

@@ -1,5 +1,6 @@
 #include "survey/cluster_health.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "survey/cluster_rules.h"
@@ -8,9 +9,17 @@ namespace moldau::survey {
 
 Findings health_findings(const CheckFacts& facts) {
   Findings found = check_cluster(facts);
-  std::erase_if(
-      found, [](const Finding& finding) { return finding.rule.row().healthy != Healthy::kEnds; });
+  std::erase_if(found, [](const Finding& finding) {
+    const Healthy healthy = finding.rule.row().healthy;
+    return healthy != Healthy::kEnds && healthy != Healthy::kStaysBeside;
+  });
   return in_order(std::move(found));
+}
+
+bool ends_health(const Findings& findings) {
+  return std::ranges::any_of(findings, [](const Finding& finding) {
+    return finding.rule.row().healthy == Healthy::kEnds;
+  });
 }
 
 rt::Task<> add_health_facts(client::Cluster* cluster, CheckFacts* facts) {

@@ -11,6 +11,8 @@ namespace moldau::survey {
 // Returns the findings about the quorum and the disks that make the cluster unhealthy, the most
 // urgent first. Pure.
 [[nodiscard]] Findings health_findings(const CheckFacts& facts);
+// A rolling restart waits for "healthy", so what only blocks balancing does not end it.
+[[nodiscard]] bool ends_health(const Findings& findings);
 
 // Fetches the facts that health_findings() needs. `facts->cluster` and the quorum's facts must be
 // filled in already.

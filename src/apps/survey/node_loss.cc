@@ -57,8 +57,9 @@ void judge_topics(const ClusterFacts& cluster, const MinIsrs& min_isrs, NodeLoss
     const auto minimum = min_isr == 0 ? metadata::Minimum() : known->second.minimum();
     auto first = kWeaknesses.end();
     for (const client::PartitionInfo& partition : topic.partitions) {
-      const Copies copies{partition.replicas.size(), min_isr,
-                          metadata::can_lose_any_member(partition.replicas, rack_of, minimum),
+      const auto replicas = partition.counted_replicas();
+      const Copies copies{replicas.size(), min_isr,
+                          metadata::can_lose_any_member(replicas, rack_of, minimum),
                           metadata::can_lose_any_member(partition.isr, rack_of, minimum)};
       first = std::find_if(kWeaknesses.begin(), first,
                            [&](const Weakness& weakness) { return weakness.applies(copies); });

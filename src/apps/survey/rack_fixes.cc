@@ -6,6 +6,7 @@
 
 #include <fmt/core.h>
 
+#include "balance/plan.h"
 #include "config/rack_settings.h"
 #include "config/replication_floor.h"
 #include "config/residency.h"
@@ -15,6 +16,7 @@
 namespace moldau::survey {
 namespace {
 
+constexpr const char* kRebalanceCommand = "moldau cluster rebalance --execute";
 // The next verdict names the topics that are left.
 constexpr std::size_t kTopicsInFixMax = 5;
 // With these, each of two sites has min.insync.replicas by itself.
@@ -74,56 +76,60 @@ bool RackFixes::has_partition_in_one_site(const client::TopicInfo& topic) const 
   });
 }
 
-metadata::SiteRisks RackFixes::at_best(const MinIsr& settings, std::size_t factor,
-                                       const metadata::Minimum& minimum) const {
-  const config::Residency residency(settings.residency);
-  std::vector<const BrokerFacts*> unused;
+metadata::SiteRisks RackFixes::at_best(const client::TopicInfo& topic, const Replicas& replicas,
+                                       std::size_t factor, const metadata::Minimum& minimum) const {
+  const metadata::SiteRisks impossible{"any", "any", "any"};
+  const config::Residency residency(min_isrs_->at(topic.name).residency);
+  balance::TopicRules rules{
+      .min_replicas = minimum.replicas, .min_racks = minimum.racks, .min_regions = minimum.regions};
+  balance::Placement placement;
+  balance::PlacedPartition placed{.id = {.topic = topic.name}};
   for (const BrokerFacts& broker : facts_->cluster.brokers) {
-    if (residency.allows(metadata::region_of(broker.rack))) unused.push_back(&broker);
+    placement.brokers.push_back({.id = broker.id, .rack = broker.rack});
+    if (!residency.allows(metadata::region_of(broker.rack))) rules.barred.insert(broker.id);
+    // The replica of an unregistered broker counts as one that has yet to be added.
+    if (std::ranges::count(replicas, broker.id) > 0) placed.replicas.push_back(broker.id);
   }
-  if (unused.size() < factor) return {"any", "any", "any"};
-  std::map<std::string_view, int> in_region;
-  std::map<std::string_view, int> in_rack;
-  std::vector<base::BrokerId> replicas;
-  while (replicas.size() < factor) {
-    const auto next = std::ranges::min_element(unused, {}, [&](const BrokerFacts* broker) {
-      return std::pair(in_region[metadata::region_of(broker->rack)], in_rack[broker->rack]);
-    });
-    if (of_regions() || minimum.regions > 1) ++in_region[metadata::region_of((*next)->rack)];
-    ++in_rack[(*next)->rack];
-    replicas.push_back((*next)->id);
-    unused.erase(next);
-  }
-  return loss_.of_partition(replicas, replicas, minimum);
-}
-
-std::string RackFixes::rebalance() const {
-  return of_regions() ? "moldau cluster rebalance --regions --execute"
-                      : "moldau cluster rebalance --execute";
+  if (placed.replicas.empty()) return impossible;
+  placed.isr = placed.replicas;
+  placed.leader = placed.replicas.front();
+  placement.topics[topic.name] = std::move(rules);
+  balance::PlacedPartition& partition = placement.partitions.emplace_back(std::move(placed));
+  const auto take = [&partition](const balance::MovePlan& moves) {
+    if (!moves.empty()) partition.isr = partition.replicas = moves.front().to;
+  };
+  const auto grown = balance::plan_replication_factor(placement, {topic.name}, factor);
+  if (!grown) return impossible;
+  take(*grown);
+  take(balance::plan_rebalance(placement).moves);
+  return loss_.of_partition(partition.replicas, partition.replicas, minimum);
 }
 
 std::string RackFixes::more_sites(const MinIsr& settings) const {
-  return fmt::format(
-      "run brokers in three {}s{}, then `{}`", settings.regions > 1 ? "region" : site_word(kind_),
-      settings.residency.empty() ? "" : " that the topic's moldau.residency allows", rebalance());
+  return fmt::format("run brokers in three {}s{}, then `{}`",
+                     settings.regions > 1 ? "region" : site_word(kind_),
+                     settings.residency.empty() ? "" : " that the topic's moldau.residency allows",
+                     kRebalanceCommand);
 }
 
-RackFix RackFixes::for_lost_records(const client::TopicInfo& topic, std::size_t factor) const {
+RackFix RackFixes::for_lost_records(const client::TopicInfo& topic,
+                                    const Replicas& replicas) const {
   const MinIsr& settings = min_isrs_->at(topic.name);
-  const auto helps = [&](std::size_t replicas, const metadata::Minimum& minimum) {
-    return at_best(settings, replicas, minimum).commits_alone.empty();
+  const std::size_t factor = replicas.size();
+  const auto helps = [&](std::size_t count, const metadata::Minimum& minimum) {
+    return at_best(topic, replicas, count, minimum).commits_alone.empty();
   };
-  if (helps(factor, settings.minimum())) return {precondition_ + rebalance()};
+  if (helps(factor, settings.minimum())) return {precondition_ + kRebalanceCommand};
   if (helps(replicated_factor(factor), replicated_minimum(settings.minimum()))) {
     return {precondition_ + kReplicateCommand};
   }
   // With a rule no site commits alone, but the controller accepts one only if the replicas meet it.
-  const auto spans_sites = [&](std::size_t replicas) {
-    return helps(replicas, {.replicas = static_cast<std::int32_t>(replicas)});
+  const auto spans_sites = [&](std::size_t count) {
+    return helps(count, {.replicas = static_cast<std::int32_t>(count)});
   };
   if (!serves_rules_) return {more_sites(settings)};
   if (has_partition_in_one_site(topic)) {
-    if (spans_sites(factor)) return {precondition_ + rebalance()};
+    if (spans_sites(factor)) return {precondition_ + kRebalanceCommand};
     if (spans_sites(replicated_factor(factor))) return {precondition_ + kReplicateCommand};
     return {more_sites(settings)};
   }
@@ -132,24 +138,26 @@ RackFix RackFixes::for_lost_records(const client::TopicInfo& topic, std::size_t 
   metadata::Minimum raised = settings.minimum();
   (of_regions() ? raised.regions : raised.racks) = 2;
   std::string text = precondition_;
-  if (!at_best(settings, factor, raised).none()) {
+  if (!at_best(topic, replicas, factor, raised).none()) {
     text += fmt::format("let writes wait instead while a {} is away: ", site_word(kind_));
   }
   if (has_own_rule(settings) || !rule_fits_all_) return {text, rule};
   return {text + "moldau config set broker all " + rule};
 }
 
-RackFix RackFixes::for_stopped_writes(const client::TopicInfo& topic, std::size_t factor) const {
+RackFix RackFixes::for_stopped_writes(const client::TopicInfo& topic,
+                                      const Replicas& replicas) const {
   const MinIsr& settings = min_isrs_->at(topic.name);
-  const auto helps = [&](std::size_t replicas, const metadata::Minimum& minimum) {
-    return at_best(settings, replicas, minimum).needed_always.empty();
+  const std::size_t factor = replicas.size();
+  const auto helps = [&](std::size_t count, const metadata::Minimum& minimum) {
+    return at_best(topic, replicas, count, minimum).needed_always.empty();
   };
-  if (helps(factor, settings.minimum())) return {precondition_ + rebalance()};
+  if (helps(factor, settings.minimum())) return {precondition_ + kRebalanceCommand};
   metadata::Minimum minimum = replicated_minimum(settings.minimum());
   if (helps(replicated_factor(factor), minimum)) return {precondition_ + kReplicateCommand};
   std::string changes = lower_minimum(minimum, {config::kSafeMinIsr, 2, 2});
   // A lower minimum must not trade the stop for a loss of records.
-  if (at_best(settings, replicated_factor(factor), minimum).none()) return {"", changes};
+  if (at_best(topic, replicas, replicated_factor(factor), minimum).none()) return {"", changes};
   minimum = settings.minimum();
   changes = lower_minimum(minimum, {.replicas = minimum.replicas});
   // Without a rule, a site that has one of two replicas must not become able to commit alone.

@@ -1,6 +1,6 @@
 // Recommends the operator's next step against a risk of losing a rack or region (see
-// metadata/rack_loss.h). It names a command only if the layout after that command would be judged
-// safer. Pure.
+// metadata/rack_loss.h). It names a command only if the layout that the planner of moves gives for
+// it would be judged safer. Pure.
 #pragma once
 
 #include <cstddef>
@@ -29,13 +29,16 @@ struct RackFix {
 
 class RackFixes {
  public:
+  using Replicas = std::vector<base::BrokerId>;  // of one partition
+
   // The arguments must outlive this object.
   RackFixes(metadata::SiteKind kind, const metadata::NodeRacks& racks, const CheckFacts& facts,
             const MinIsrs& min_isrs);
 
-  [[nodiscard]] RackFix for_lost_records(const client::TopicInfo& topic, std::size_t factor) const;
+  [[nodiscard]] RackFix for_lost_records(const client::TopicInfo& topic,
+                                         const Replicas& replicas) const;
   [[nodiscard]] RackFix for_stopped_writes(const client::TopicInfo& topic,
-                                           std::size_t factor) const;
+                                           const Replicas& replicas) const;
   [[nodiscard]] std::string for_voters_in(std::string_view site) const;
   [[nodiscard]] std::string words(const RackFix& fix, std::span<const std::string> topics) const;
 
@@ -43,11 +46,10 @@ class RackFixes {
   [[nodiscard]] bool of_regions() const { return kind_ == metadata::SiteKind::kRegion; }
   [[nodiscard]] bool has_own_rule(const MinIsr& settings) const;
   [[nodiscard]] bool has_partition_in_one_site(const client::TopicInfo& topic) const;
-  // Returns the risks that remain if `factor` replicas are spread over as many regions and racks as
-  // the topic's residency rule (the regions that may hold it) allows.
-  [[nodiscard]] metadata::SiteRisks at_best(const MinIsr& settings, std::size_t factor,
+  // Returns the risks that remain once the partition has `factor` replicas, and is rebalanced.
+  [[nodiscard]] metadata::SiteRisks at_best(const client::TopicInfo& topic,
+                                            const Replicas& replicas, std::size_t factor,
                                             const metadata::Minimum& minimum) const;
-  [[nodiscard]] std::string rebalance() const;
   [[nodiscard]] std::string more_sites(const MinIsr& settings) const;
 
   metadata::SiteKind kind_;

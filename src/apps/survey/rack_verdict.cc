@@ -8,6 +8,7 @@
 
 #include <fmt/core.h>
 
+#include "config/residency.h"
 #include "metadata/rack_loss.h"
 #include "survey/finding.h"
 #include "survey/rack_fixes.h"
@@ -40,21 +41,26 @@ metadata::NodeRacks racks_of_members(const CheckFacts& facts) {
 class SiteJudge {
  public:
   SiteJudge(metadata::SiteKind kind, const metadata::NodeRacks& racks, const CheckFacts& facts)
-      : word_(site_word(kind)),
+      : kind_(kind),
+        word_(site_word(kind)),
         facts_(&facts),
         min_isrs_(min_isrs_of(facts)),
         loss_(kind, racks),
         fixes_(kind, racks, facts, min_isrs_) {}
 
-  std::optional<bool> judge(std::vector<NodeLossRisk>& risks) {
+  std::optional<bool> judge(std::vector<NodeLossRisk>& risks, std::vector<std::string>& left_out) {
     const std::size_t before = risks.size();
     bool complete = !facts_->voters.empty();
     if (complete) judge_quorum(risks);
     for (const client::TopicInfo& topic : facts_->cluster.topics) {
-      if (min_isrs_.contains(topic.name)) {
-        judge_topic(topic);
-      } else {
+      const auto settings = min_isrs_.find(topic.name);
+      if (settings == min_isrs_.end()) {
         complete = false;
+      } else if (kind_ == metadata::SiteKind::kRegion &&
+                 config::Residency(settings->second.residency).names_one_region()) {
+        left_out.push_back(topic.name.value());
+      } else {
+        judge_topic(topic);
       }
     }
     for (const auto& [key, harmed] : harmed_) {
@@ -98,18 +104,19 @@ class SiteJudge {
     const metadata::Minimum minimum = min_isrs_.at(topic.name).minimum();
     std::map<SiteHarm, HarmedTopics*> listed;
     for (const client::PartitionInfo& partition : topic.partitions) {
+      const RackFixes::Replicas replicas = partition.counted_replicas();
       const auto note = [&](SiteHarm harm, std::string_view site) {
         if (site.empty()) return;
         HarmedTopics*& harmed = listed[harm];
         if (harmed == nullptr) {
-          harmed = &harmed_[{harm, fix_for(harm, topic, partition.replicas.size())}];
+          harmed = &harmed_[{harm, fix_for(harm, topic, replicas)}];
           harmed->topics.push_back(topic.name.value());
         }
         harmed->sites.emplace(site);
       };
       std::span<const base::BrokerId> isr;
       if (partition.leader != base::kNoBroker) isr = partition.isr;
-      const metadata::SiteRisks found = loss_.of_partition(partition.replicas, isr, minimum);
+      const metadata::SiteRisks found = loss_.of_partition(replicas, isr, minimum);
       note(SiteHarm::kLostRecords, found.commits_alone);
       note(SiteHarm::kStop, found.needed_always);
       if (found.needed_always.empty()) note(SiteHarm::kStopWhileBehind, found.needed_now);
@@ -117,9 +124,9 @@ class SiteJudge {
   }
 
   [[nodiscard]] RackFix fix_for(SiteHarm harm, const client::TopicInfo& topic,
-                                std::size_t factor) const {
-    if (harm == SiteHarm::kLostRecords) return fixes_.for_lost_records(topic, factor);
-    if (harm == SiteHarm::kStop) return fixes_.for_stopped_writes(topic, factor);
+                                const RackFixes::Replicas& replicas) const {
+    if (harm == SiteHarm::kLostRecords) return fixes_.for_lost_records(topic, replicas);
+    if (harm == SiteHarm::kStop) return fixes_.for_stopped_writes(topic, replicas);
     return {"start or replace the brokers that are down, and let them catch up"};
   }
 
@@ -138,6 +145,7 @@ class SiteJudge {
                        harm == SiteHarm::kStop ? "" : ", because replicas are out of sync");
   }
 
+  metadata::SiteKind kind_;
   std::string_view word_;
   const CheckFacts* facts_;
   MinIsrs min_isrs_;
@@ -165,18 +173,17 @@ RackVerdict judge_rack_loss(const CheckFacts& facts) {
         .what = "the rack of node " + some_of(unknown) + " is unknown",
         .fix = "set broker.rack on every node; a controller announces it from Moldau 0.15.0 on"};
   }
-  const auto judge = [&](metadata::SiteKind kind) -> std::optional<bool> {
+  const auto judge = [&](metadata::SiteKind kind,
+                         std::vector<NodeLossRisk>& risks) -> std::optional<bool> {
     if (!metadata::RackLoss(kind, racks).has_verdict()) return std::nullopt;
-    return SiteJudge(kind, racks, facts).judge(verdict.risks);
+    return SiteJudge(kind, racks, facts).judge(risks, verdict.topics_in_one_region);
   };
-  verdict.can_lose_a_rack = judge(metadata::SiteKind::kRack);
+  verdict.can_lose_a_rack = judge(metadata::SiteKind::kRack, verdict.risks);
   // Where each region is one rack, the regions' risks would only repeat those of the racks.
   const metadata::Spread spread = metadata::spread_of(nodes, metadata::racks_of_nodes(racks));
-  if (spread.regions < spread.racks) {
-    verdict.can_lose_a_region = judge(metadata::SiteKind::kRegion);
-  } else if (metadata::RackLoss(metadata::SiteKind::kRegion, racks).has_verdict()) {
-    verdict.can_lose_a_region = verdict.can_lose_a_rack;
-  }
+  std::vector<NodeLossRisk> repeated;
+  verdict.can_lose_a_region =
+      judge(metadata::SiteKind::kRegion, spread.regions < spread.racks ? verdict.risks : repeated);
   return verdict;
 }
 

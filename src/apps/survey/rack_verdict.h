@@ -16,6 +16,8 @@ struct RackVerdict {
   std::optional<bool> can_lose_a_rack;
   std::optional<bool> can_lose_a_region;
   std::vector<NodeLossRisk> risks;
+  // moldau.residency keeps these in one region on purpose, so that verdict leaves them out.
+  std::vector<std::string> topics_in_one_region;
   // Set if there is no verdict because only some nodes have a rack.
   std::optional<NodeLossRisk> unknown_racks;
 };

@@ -88,8 +88,8 @@ TEST(RackVerdict, NamesTheWorstRiskFirstWithItsFix) {
       {{.brokers = pairs, .settings = {.value = 2, .racks = 2}}, "stop", "--replication-factor 4"},
       {{.brokers = {"a", "a", "b"}, .settings = {.value = 2, .racks = 2}}, "stop", "three racks"},
       {{.brokers = pairs, .replicas = 4, .settings = {.value = 3}}, "stop", "in three racks"},
-      {{.brokers = wide, .voters = regions}, "lost with region eu,", "--regions --execute"},
-      {{.brokers = wide, .voters = regions, .settings = {.value = 2, .residency = "eu"}},
+      {{.brokers = wide, .voters = regions}, "lost with region eu,", "rebalance --execute"},
+      {{.brokers = regions, .voters = regions, .replicas = 1, .settings = {.residency = "eu"}},
        "lost",
        "moldau.residency allows"},
   };
@@ -98,6 +98,36 @@ TEST(RackVerdict, NamesTheWorstRiskFirstWithItsFix) {
     ASSERT_FALSE(verdict.risks.empty()) << fix;
     EXPECT_TRUE(verdict.risks[0].what.contains(what)) << verdict.risks[0].what;
     EXPECT_TRUE(verdict.risks[0].fix.contains(fix)) << verdict.risks[0].fix << " lacks " << fix;
+  }
+}
+
+TEST(RackVerdict, ATopicThatMustStayInOneRegionIsNamedAndNotJudged) {
+  const RackVerdict verdict =
+      judge_rack_loss(SiteLayout{.brokers = {"eu/a", "eu/b", "eu/c", "us/a"},
+                                 .voters = {"eu/a", "us/a", "asia/a"},
+                                 .settings = {.value = 2, .residency = "eu"}}
+                          .facts());
+  EXPECT_EQ(verdict.can_lose_a_region, true);
+  EXPECT_EQ(verdict.topics_in_one_region, std::vector<std::string>{"t"});
+}
+
+TEST(RackVerdict, ACopyUnderWayIsNoFaultAndHidesNone) {
+  for (const int replicas : {1, 3}) {
+    CheckFacts facts = SiteLayout{.brokers = {"a", "b", "c", "a"}, .replicas = replicas}.facts();
+    client::PartitionInfo& partition = facts.cluster.topics[0].partitions[0];
+    partition.adding = {base::BrokerId(4)};
+    partition.replicas.emplace_back(4);
+    const auto count = [&](const char* rule) {
+      return std::ranges::count(check_cluster(facts), rule, &Finding::rule);
+    };
+    EXPECT_EQ(facts.cluster.partitions().short_of_replicas, 0U);
+    EXPECT_EQ(count("under-replicated") + count("below-min-isr"), 0);
+    EXPECT_EQ(judge_rack_loss(facts).can_lose_a_rack, replicas == 3);
+    EXPECT_EQ(judge_node_loss(facts.cluster, facts.min_isrs, facts.voters).risks.empty(),
+              replicas == 3);
+    if (replicas == 1) continue;
+    partition.isr.back() = base::BrokerId(4);
+    EXPECT_EQ(count("under-replicated"), 1);
   }
 }
 
@@ -113,7 +143,7 @@ TEST(RackVerdict, TheOtherRulesCountRacksToo) {
   }
 }
 
-TEST(RackVerdict, BlockedBalancingIsUnhealthyAndARiskIsNot) {
+TEST(RackVerdict, BlockedBalancingIsShownAndARiskIsNot) {
   CheckFacts facts = SiteLayout{.voters = {"a", "a", "b"}}.facts();
   facts.balancing = {.state = wire::BalanceStatus::State::kMoving};
   EXPECT_TRUE(health_findings(facts).empty());
@@ -122,6 +152,7 @@ TEST(RackVerdict, BlockedBalancingIsUnhealthyAndARiskIsNot) {
   ASSERT_EQ(found.size(), 1U);
   EXPECT_EQ(std::string(found[0].rule) + " " + found[0].what + " " + found[0].fix,
             "balance-blocked full add");
+  EXPECT_FALSE(ends_health(found));
 }
 
 }  // namespace

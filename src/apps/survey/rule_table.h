@@ -33,6 +33,7 @@ inline constexpr Cover kOfKafka{.why_none = "it is about nodes of Apache Kafka"}
 // What a finding does to the word "healthy" of `moldau cluster`.
 enum class Healthy : std::uint8_t {
   kStays,
+  kStaysBeside,  // the command prints the finding below that word
   kEnds,
   kEndsByOutage,  // the command counts such partitions and brokers in a line of its own
 };
@@ -114,7 +115,7 @@ inline constexpr auto kRules = std::to_array<Rule>({
      .meaning = "The brokers support a higher metadata.version than the cluster uses.",
      .section = "docs/operating/upgrade.md#raise-the-feature-levels"},
     {.name = "balance-blocked",
-     .healthy = Healthy::kEnds,
+     .healthy = Healthy::kStaysBeside,
      .meaning = "Balancing is on, and needs an operator.",
      .section = "docs/operating/balancing.md#balancing-is-blocked-or-nothing-moves"},
     {.name = "stray-leaders",

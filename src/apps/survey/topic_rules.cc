@@ -82,7 +82,7 @@ void partitions_short_of_replicas(const CheckFacts& facts, Findings& found) {
     for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
       const client::PartitionInfo& partition = topic.partitions[i];
       if (partition.leader == base::kNoBroker) continue;
-      if (partition.isr.size() >= partition.replicas.size()) continue;
+      if (!partition.is_under_replicated()) continue;
       const bool refuses =
           !metadata::can_commit(metadata::spread_of(partition.isr, rack_of), minimum);
       if (refuses && refusing.empty()) {
@@ -90,7 +90,7 @@ void partitions_short_of_replicas(const CheckFacts& facts, Findings& found) {
         if (!shortage.empty()) why = "The in-sync replicas are " + shortage + ".";
       }
       (refuses ? refusing : lacking).push_back(topic.name.value() + "-" + std::to_string(i));
-      for (const base::BrokerId id : partition.replicas) {
+      for (const base::BrokerId id : partition.counted_replicas()) {
         if (std::ranges::find(partition.isr, id) == partition.isr.end()) missing.insert(id);
       }
     }
@@ -140,7 +140,7 @@ void copies_of_topics(const CheckFacts& facts, Findings& found) {
   std::vector<std::string> loose;
   for (const client::TopicInfo& topic : facts.cluster.topics) {
     if (topic.partitions.empty()) continue;
-    const auto copies = static_cast<std::int64_t>(topic.partitions[0].replicas.size());
+    const auto copies = static_cast<std::int64_t>(topic.partitions[0].counted_replicas().size());
     const std::string& name = topic.name.value();
     if (copies == 1 && facts.cluster.brokers.size() > 1) single.push_back(name);
     const auto least = min_isr_of_topic(facts, topic.name);

@@ -19,7 +19,9 @@
 #include "metadata/reserved_topics.h"
 #include "metadata/set_aside.h"
 #include "replication/topic_lookup.h"
+#include "replication/uncounted_replicas.h"
 #include "rt/call.h"
+#include "wire/balancing_tags.h"
 #include "wire/hidden_topics.h"
 
 namespace moldau::broker {
@@ -80,6 +82,14 @@ void describe(const metadata::Image& image, const std::string& listener, base::P
     entry.leader_id = base::kNoBroker;
     entry.error_code = wire::ErrorCode::kListenerNotFound;
   }
+}
+
+// With a member in the ELR, the leader counts the replicas that are being added.
+void tell_adding(const metadata::Partition& partition,
+                 wire::MetadataResponse::MetadataResponsePartition& entry) {
+  if (partition.adding_replicas.empty() || !partition.eligible_leader_replicas.empty()) return;
+  entry.unknown_tags.push_back(
+      wire::adding_replicas_body_tag({.replicas = partition.adding_replicas.to_vector()}));
 }
 
 // Clients of version 0 look every replica up in the list of brokers.
@@ -188,9 +198,11 @@ class MetadataAnswer {
     entry.topic_id = topic.id;
     entry.is_internal = metadata::is_clusters_own(topic.name.view());
     entry.partitions.reserve(topic.partitions.size());
+    const bool tells_adding = wire::has_tag(request_.unknown_tags, wire::kAddingReplicasTag);
     for (const auto& [index, partition] : topic.partitions) {
       auto& described = entry.partitions.emplace_back();
       describe(*image_, context_.listener->name, index, partition, described);
+      if (tells_adding) tell_adding(partition, described);
       if (described.error_code == wire::ErrorCode::kListenerNotFound &&
           context_.api_version < kListenerNotFoundVersion) {
         described.error_code = wire::ErrorCode::kLeaderNotAvailable;
@@ -322,9 +334,11 @@ rt::Task<wire::MetadataResponse> describe_hidden_topics(ApiContext* shard, Reque
     entry.is_internal = metadata::is_clusters_own(name);
     for (const auto& [index, partition] : image->topic(id)->partitions) {
       const bool whole =
-          partition.has_leader() && partition.isr.size() >= partition.replicas.size();
+          partition.has_leader() &&
+          (partition.isr.size() >= partition.replicas.size() || uncounted_replicas(partition) > 0);
       if (whole && !all_partitions) continue;
       describe(*image, context.listener->name, index, partition, entry.partitions.emplace_back());
+      tell_adding(partition, entry.partitions.back());
     }
     if (!entry.partitions.empty()) response.topics.push_back(std::move(entry));
   }

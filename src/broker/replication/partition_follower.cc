@@ -14,6 +14,12 @@ namespace moldau::broker {
 void PartitionFollower::note_registration(const metadata::Partition& registration) {
   being_added_ = registration.adding_replicas.contains(replicas()->node_id());
   in_isr_ = registration.isr.contains(replicas()->node_id());
+  paced_ = is_paced();
+}
+
+bool PartitionFollower::is_paced() const {
+  return being_added_ &&
+         (paced_ || replicas()->node().throttles().balancing.load(std::memory_order_relaxed));
 }
 
 bool PartitionFollower::serves_consumers() const {
@@ -28,7 +34,7 @@ ReplicationThrottle* PartitionFollower::throttle_from(base::Offset from) const {
                     replicas()->node_id())) {
     return &throttles.follower;
   }
-  if (!being_added_ || !throttles.balancing.load(std::memory_order_relaxed)) return nullptr;
+  if (!is_paced()) return nullptr;
   // If later records counted too, producers could keep the replica from ever catching up.
   return copy_end_ == base::kNoOffset || from < copy_end_ ? &throttles.new_replicas : nullptr;
 }
@@ -54,6 +60,11 @@ rt::Task<storage::Result<void>> PartitionFollower::prepare_to_follow() {
   const Partition::Use use(partition());
   const ReplicaFetcher* fetcher = fetcher_;
   CO_TRY(co_await log()->prepare());
+  // This copy has begun before the broker's start, and balancing may have been turned off since.
+  if (being_added_ && copy_end_ == base::kNoOffset && log()->end_offset() > base::Offset(0) &&
+      replicas()->node().throttles().balancing_is_set.load(std::memory_order_relaxed)) {
+    paced_ = true;
+  }
   if (partition().remote_log() != nullptr && fetcher_ == fetcher && !state().held() &&
       remote()->is_half_seeded()) {
     CO_TRY(co_await partition().truncate({.end = log()->log_start_offset(), .everything = true}));
@@ -102,6 +113,7 @@ storage::Result<void> PartitionFollower::append_fetched(std::span<record::Stored
 void PartitionFollower::set_leader_high_watermark(base::Offset offset) {
   leader_high_watermark_ = offset;
   if (being_added_ && copy_end_ == base::kNoOffset) copy_end_ = offset;
+  paced_ = is_paced();
   apply(core().step(replica::LeaderHighWatermark{offset}, now()));
   if (remote() != nullptr) remote()->leader_has(offset);
 }

@@ -50,11 +50,15 @@ class PartitionFollower : private PartitionPart {
   [[nodiscard]] bool serves_consumers() const;
 
  private:
+  // Reports whether moldau.balance.rate applies. Once it does, it does until the move ends.
+  [[nodiscard]] bool is_paced() const;
+
   ReplicaFetcher* fetcher_ = nullptr;
   // The leader's high watermark when this replica, which is being added, began to copy.
   base::Offset copy_end_ = base::kNoOffset;
   base::Offset leader_high_watermark_ = base::kNoOffset;
   bool being_added_ = false;  // a reassignment is adding this replica
+  bool paced_ = false;
   bool in_isr_ = false;
 };
 

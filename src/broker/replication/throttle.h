@@ -58,10 +58,12 @@ class ReplicationThrottle {
 struct ReplicationThrottles {
   ReplicationThrottle leader;
   ReplicationThrottle follower;
-  // Limits replicas that are being added to moldau.balance.rate, while `balancing` is set.
+  // Limits replicas that are being added to moldau.balance.rate, once `balancing` has been set.
   ReplicationThrottle new_replicas;
   // Whether the balancer is moving replicas, as the active controller has last reported.
   std::atomic<bool> balancing = false;
+  // Whether moldau.balance.enable has a value, be it false.
+  std::atomic<bool> balancing_is_set = false;
   ReplicationThrottle tier_copy;
   ReplicationThrottle tier_fetch;
 };

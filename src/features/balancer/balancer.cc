@@ -1,5 +1,7 @@
 #include "balancer/balancer.h"
 
+#include <algorithm>
+#include <iterator>
 #include <optional>
 #include <string>
 #include <utility>
@@ -24,8 +26,9 @@ class Balancer final : public broker::Feature {
   rt::Task<> close() override { co_await driving_.join(); }
 
   void add_to_heartbeat(wire::UnknownTags& request) override {
-    if (const auto usage = std::exchange(unsent_, std::nullopt))
-      request.push_back(usage_tag(*usage));
+    if (const auto usage = std::exchange(unsent_, std::nullopt)) {
+      std::ranges::move(usage_tags(*usage), std::back_inserter(request));
+    }
   }
 
   void respond_to_heartbeat(base::BrokerId broker, const wire::UnknownTags& request,
@@ -45,7 +48,10 @@ class Balancer final : public broker::Feature {
   void heartbeat_accepted(const wire::UnknownTags& response) override {
     const bool on = wire::has_tag(response, wire::kBalancingTag);
     node_->throttles().balancing.store(on, std::memory_order_relaxed);
-    if (!on) return heard_.reset();
+    if (!on) {
+      if (heard_) forget_full_directories(node_);
+      return heard_.reset();
+    }
     // The last status stands until a new controller has ended its first round.
     if (auto status = wire::balance_status_in(response)) heard_ = std::move(status);
     if (!heard_) heard_ = {.state = wire::BalanceStatus::State::kIdle};

@@ -18,7 +18,8 @@ void Downtimes::observe_brokers(const metadata::Image& image, base::Instant now)
   }
 }
 
-void Downtimes::observe_all(const metadata::Image& image, base::Instant now) {
+void Downtimes::observe_all(const metadata::Image& image, base::Instant now,
+                            const std::function<bool(base::BrokerId)>& copies_again) {
   observe_brokers(image, now);
   std::set<base::BrokerId> holders;
   std::set<Directory> offline;
@@ -39,6 +40,7 @@ void Downtimes::observe_all(const metadata::Image& image, base::Instant now) {
   });
   for (const base::BrokerId id : holders) brokers_.try_emplace(id, Broker{.since = now});
   discount_outage(holders, now);
+  std::erase_if(offline, [&](const Directory& lost) { return copies_again(lost.first); });
   std::erase_if(offline_, [&](const auto& entry) { return !offline.contains(entry.first); });
   for (const Directory& directory : offline) offline_.try_emplace(directory, now);
 }

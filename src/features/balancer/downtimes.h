@@ -3,6 +3,7 @@
 // from before that controller became active. Pure.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -25,8 +26,10 @@ class Downtimes {
 
   void observe_brokers(const metadata::Image& image, base::Instant now);
   // Like observe_brokers(), but also reads every partition, since only partitions name lost
-  // directories and unregistered brokers.
-  void observe_all(const metadata::Image& image, base::Instant now);
+  // directories and unregistered brokers. A lost directory does not count while its broker
+  // `copies_again` what it held.
+  void observe_all(const metadata::Image& image, base::Instant now,
+                   const std::function<bool(base::BrokerId)>& copies_again);
 
   [[nodiscard]] const std::map<base::BrokerId, Broker>& brokers() const { return brokers_; }
   [[nodiscard]] const std::map<Directory, base::Instant>& offline_since() const { return offline_; }

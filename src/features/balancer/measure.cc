@@ -4,6 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "balance/placement.h"
+#include "config/balance_settings.h"
 #include "rt/call.h"
 #include "storage/log_store.h"
 #include "storage/storage.h"
@@ -80,17 +82,31 @@ rt::Task<std::optional<Usage>> measure_usage(broker::BrokerServices* node, Usage
     std::ranges::move(files.replicas, std::back_inserter(all.replicas));
     std::ranges::move(files.awaiting_deletion, std::back_inserter(all.awaiting_deletion));
   }
-  Usage usage{.request_id = request.id};
+  Usage usage{.request_id = request.id, .all_online = true};
   usage.set_replicas(std::move(all.replicas));
   for (const std::string& path : node->config().log.dirs) {
     const storage::DataDirectory* directory = node->storage().working_directory(path);
-    if (directory == nullptr) continue;
+    if (directory == nullptr) {
+      usage.all_online = false;
+      continue;
+    }
     const auto space =
         co_await measure_directory(&loop.disk(), directory->path(), &all.awaiting_deletion);
     if (!space) co_return std::nullopt;
     usage.directories[directory->id()] = *space;
+    const balance::Disk disk{.total_bytes = space->total_bytes, .free_bytes = space->free_bytes};
+    const int limit = config::resolve_balance(node->publisher().layers()).disk_percent;
+    directory->near_limit() = disk.bytes_above_margin(limit) > 0;
   }
   co_return usage;
+}
+
+void forget_full_directories(broker::BrokerServices* node) {
+  for (const std::string& path : node->config().log.dirs) {
+    if (const auto* directory = node->storage().working_directory(path)) {
+      directory->near_limit() = false;
+    }
+  }
 }
 
 }  // namespace moldau::balancer

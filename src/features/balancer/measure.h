@@ -11,5 +11,7 @@ namespace moldau::balancer {
 
 // Returns nullopt if the broker lags behind the metadata, or if a disk does not report its space.
 rt::Task<std::optional<Usage>> measure_usage(broker::BrokerServices* node, UsageRequest request);
+// A measurement keeps new replicas out of directories near the limit. This ends that.
+void forget_full_directories(broker::BrokerServices* node);
 
 }  // namespace moldau::balancer

@@ -40,6 +40,7 @@ balance::PlacementBroker placed_broker(const Facts& facts, base::BrokerId id,
   broker.available = registration->has_uncordoned_dirs();
   const auto cordoned = registration->cordoned_log_dirs.value_or(std::vector<base::DirectoryId>());
   const Usage* usage = report_of(facts, id);
+  broker.avoids_full_disks = usage != nullptr && usage->all_online.has_value();
   for (const base::DirectoryId& directory : registration->log_dirs) {
     balance::Disk& disk = broker.disks.emplace_back();
     disk.cordoned = std::ranges::count(cordoned, directory) > 0;
@@ -171,6 +172,14 @@ bool reports_usage(const metadata::BrokerRegistration& broker) {
   return range != broker.features.end() && range->second.max >= metadata::kRackRulesLevel;
 }
 
+void Facts::observe() {
+  // The metadata names a lost directory until the replica is in sync again.
+  downtimes.observe_all(image, now, [&](base::BrokerId broker) {
+    const Usage* usage = report_of(*this, broker);
+    return usage != nullptr && usage->all_online.value_or(false);
+  });
+}
+
 balance::Placement placement_of(const Facts& facts) {
   const metadata::Image& image = facts.image;
   const config::BalanceSettings settings = config::resolve_balance(facts.layers);
@@ -188,6 +197,7 @@ balance::Placement placement_of(const Facts& facts) {
     const auto minimum = metadata::minimum_with(image, values, config.min_insync_replicas);
     placement.topics[topic->name] = {
         .barred = barred_brokers(image, values),
+        .min_replicas = minimum.replicas,
         .min_racks = minimum.racks,
         .min_regions = minimum.regions,
         .leader_racks = metadata::leader_racks_with(image, values),

@@ -31,8 +31,11 @@ struct Facts {
   Reports reports;  // the last usage report of each broker
   // The brokers that have reported since their last reassignment ended.
   std::set<base::BrokerId> current;
-  Downtimes downtimes;  // must have observed all of `image`
+  Downtimes downtimes;
   base::Instant now;
+
+  // Brings `downtimes` up to date with `image` and `reports`, which must precede a plan.
+  void observe();
 };
 
 struct Step {

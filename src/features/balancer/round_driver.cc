@@ -114,7 +114,7 @@ rt::Task<bool> RoundDriver::run_round() {
     if (has_reported(id) && !outdated.contains(id)) facts.current.insert(id);
   }
   Round round = co_await rt::run_work(*loop_, [&] {
-    facts.downtimes.observe_all(facts.image, facts.now);
+    facts.observe();
     return plan_round(facts);
   });
   if (!in_charge()) co_return false;

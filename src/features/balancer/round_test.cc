@@ -40,7 +40,7 @@ class BalancerRound : public testing::Test {
     return {.broker_id = BrokerId(id),
             .broker_epoch = base::BrokerEpoch(++epochs),
             .features = {{.name = "moldau.version", .max_supported_version = 8}},
-            .rack = (id == 4 ? "us/" : "eu/") + std::to_string(id),
+            .rack = "eu/" + std::to_string(id),
             .fenced = fenced,
             .log_dirs = {directory(id), directory(id, 1)}};
   }
@@ -78,7 +78,7 @@ class BalancerRound : public testing::Test {
     set_isr({BrokerId(1), BrokerId(2)});
   }
   Texts steps_after(base::Duration time = 15min) {
-    facts.downtimes.observe_all(facts.image, facts.now);
+    facts.observe();
     facts.now = facts.now + time;
     round = plan_round(facts);
     Texts texts;
@@ -150,6 +150,24 @@ TEST_F(BalancerRound, AnOfflineDirectoryDiesWhileItsBrokerLives) {
   EXPECT_EQ(round.status.brokers_with_dead_directory, std::vector{BrokerId(3)});
 }
 
+TEST_F(BalancerRound, ABrokerThatCopiesALostDirectoryAgainKeepsItsReplicas) {
+  auto third = broker(3);
+  third.log_dirs.pop_back();
+  apply(third);
+  set_isr({BrokerId(1), BrokerId(2)});
+  const auto tell = [this](bool all_online) {
+    Usage usage = *facts.reports[BrokerId(3)];
+    usage.all_online = all_online;
+    facts.reports[BrokerId(3)] = std::make_shared<const Usage>(usage);
+  };
+  tell(true);
+  EXPECT_EQ(steps_after(1h), Texts());
+  EXPECT_TRUE(round.status.brokers_with_dead_directory.empty());
+  tell(false);
+  EXPECT_EQ(steps_after(14min), Texts());
+  EXPECT_EQ(steps_after(1min), replaced);
+}
+
 TEST_F(BalancerRound, ATargetIsSettledUncordonedAndHasReported) {
   lose_third();
   steps_after();
@@ -199,6 +217,9 @@ TEST_F(BalancerRound, AStepIsStaleWhenWhatItRestsOnHasChanged) {
 }
 
 TEST_F(BalancerRound, ResidencyBarsTargets) {
+  auto fourth = broker(4);
+  fourth.rack = "us/4";
+  apply(fourth);
   lose_third();
   set(2, "t", "moldau.residency", "eu");
   expect_blocked("t-0");
@@ -290,9 +311,9 @@ TEST(BalanceUsage, AReportListsTheLargestReplicasAndSurvivesTheWire) {
   EXPECT_EQ(usage.largest.size(), 1000U);
   EXPECT_EQ(usage.largest.begin()->second, 501);
   EXPECT_EQ(usage.other_bytes, 501);
-  EXPECT_EQ(usage_in({usage_tag(usage)}), usage);
+  EXPECT_EQ(usage_in(usage_tags(usage)), usage);
   usage.largest.insert(sizes.front());
-  EXPECT_EQ(usage_in({usage_tag(usage)}), std::nullopt);
+  EXPECT_EQ(usage_in(usage_tags(usage)), std::nullopt);
   EXPECT_EQ(usage_in({}), std::nullopt);
 }
 

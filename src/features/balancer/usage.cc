@@ -26,7 +26,7 @@ std::optional<UsageRequest> usage_request_in(const wire::UnknownTags& tags) {
   return wire::usage_request_body_in(tags);
 }
 
-wire::UnknownTag usage_tag(const Usage& usage) {
+wire::UnknownTags usage_tags(const Usage& usage) {
   wire::UsageBody body{.request_id = usage.request_id, .other_bytes = usage.other_bytes};
   for (const auto& [id, directory] : usage.directories) {
     body.directories.push_back(
@@ -35,7 +35,10 @@ wire::UnknownTag usage_tag(const Usage& usage) {
   for (const auto& [id, bytes] : usage.largest) {
     body.replicas.push_back({.topic_id = id.topic_id, .partition = id.partition, .bytes = bytes});
   }
-  return wire::usage_body_tag(body);
+  wire::UnknownTags tags{wire::usage_body_tag(body)};
+  if (usage.all_online)
+    tags.push_back(wire::directories_body_tag({.all_online = *usage.all_online}));
+  return tags;
 }
 
 std::optional<Usage> usage_in(const wire::UnknownTags& tags) {
@@ -51,6 +54,9 @@ std::optional<Usage> usage_in(const wire::UnknownTags& tags) {
   }
   for (const auto& [topic_id, partition, bytes] : body->replicas) {
     usage.largest[{topic_id, partition}] = clamped(bytes);
+  }
+  if (const auto directories = wire::directories_body_in(tags)) {
+    usage.all_online = directories->all_online;
   }
   return usage;
 }

@@ -39,6 +39,8 @@ struct Usage {
   std::map<base::TopicIdPartition, std::int64_t> largest = {};
   // The size that is assumed for each replica that is not in `largest`.
   std::int64_t other_bytes = 0;
+  // Whether every directory of log.dirs works. Releases before 0.20.0 do not say.
+  std::optional<bool> all_online = std::nullopt;
 
   void set_replicas(Sizes sizes);
 
@@ -48,7 +50,7 @@ struct Usage {
 [[nodiscard]] wire::UnknownTag balancing_tag(const std::optional<UsageRequest>& request);
 [[nodiscard]] std::optional<UsageRequest> usage_request_in(const wire::UnknownTags& tags);
 
-[[nodiscard]] wire::UnknownTag usage_tag(const Usage& usage);
+[[nodiscard]] wire::UnknownTags usage_tags(const Usage& usage);
 [[nodiscard]] std::optional<Usage> usage_in(const wire::UnknownTags& tags);
 
 }  // namespace moldau::balancer

@@ -13,11 +13,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto bytes = base::SharedBytes::copy_of(std::as_bytes(std::span(data, size)));
   const wire::UnknownTags tags{{.tag = wire::kBalancingTag, .bytes = bytes},
                                {.tag = wire::kUsageTag, .bytes = bytes},
-                               {.tag = wire::kBalanceStatusTag, .bytes = bytes}};
+                               {.tag = wire::kBalanceStatusTag, .bytes = bytes},
+                               {.tag = wire::kDirectoriesTag, .bytes = bytes}};
   const auto request = balancer::usage_request_in(tags);
   ASSERT(balancer::usage_request_in({balancer::balancing_tag(request)}) == request);
   if (const auto usage = balancer::usage_in(tags)) {
-    ASSERT(balancer::usage_in({balancer::usage_tag(*usage)}) == usage);
+    ASSERT(balancer::usage_in(balancer::usage_tags(*usage)) == usage);
   }
   // A broker passes on whatever it could read.
   if (const auto status = wire::balance_status_in(tags)) {

@@ -18,6 +18,11 @@ std::int64_t Disk::bytes_above(int percent) const {
   return total_bytes - std::clamp<std::int64_t>(free_bytes, 0, total_bytes) - limit;
 }
 
+std::int64_t Disk::bytes_above_margin(int percent) const {
+  // No disk gets above 100 %, so relief cannot undo a move there.
+  return bytes_above(percent == 100 ? percent : percent - kDiskMarginPercent);
+}
+
 std::string broker_list(const BrokerIds& ids) {
   std::string text;
   for (const base::BrokerId id : ids) {

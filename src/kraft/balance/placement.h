@@ -16,6 +16,10 @@ namespace moldau::balance {
 
 using BrokerIds = std::vector<base::BrokerId>;
 
+// Moves that relieve a full disk or even out the brokers must leave the receiving disk this many
+// percentage points below its limit, so that the next write does not undo them.
+inline constexpr int kDiskMarginPercent = 5;
+
 // A log directory that is online.
 struct Disk {
   std::int64_t total_bytes = 0;  // It is 0 if the size is unknown; the disk then has no limit.
@@ -24,6 +28,8 @@ struct Disk {
 
   // Returns the bytes by which the disk's usage exceeds `percent`; negative if it is below.
   [[nodiscard]] std::int64_t bytes_above(int percent) const;
+  // The same for kDiskMarginPercent below that limit.
+  [[nodiscard]] std::int64_t bytes_above_margin(int percent) const;
 };
 
 struct PlacementBroker {
@@ -39,6 +45,9 @@ struct PlacementBroker {
   // False if the broker has not reported its disks since its last reassignment ended, or if its
   // report lacks one of them.
   bool disks_current = true;
+  // True if the broker puts no new replica into a directory that is near the limit, as long as it
+  // has another. Brokers do that while balancing is on, from release 0.20.0 on.
+  bool avoids_full_disks = false;
 };
 
 struct PlacedPartition {
@@ -64,6 +73,7 @@ struct PlacedPartition {
 
 struct TopicRules {
   std::set<base::BrokerId> barred{};  // The brokers that moldau.residency forbids for the topic.
+  int min_replicas = 1;
   int min_racks = 1;
   int min_regions = 1;
   std::vector<std::string> leader_racks{};

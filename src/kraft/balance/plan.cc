@@ -31,9 +31,12 @@ Seat best_taker(const Draft& draft, const Part& part, const Seats& staying, Seat
   return std::ranges::min(takers, {}, [&](Seat seat) {
     joined.back() = seat;
     const Node& node = draft.node(seat);
-    return std::tuple(draft.shortfall(part, joined), draft.crowd(part, staying, seat, kNoSeat),
-                      node.room < part.given->bytes, part.topic->share(seat).replicas,
-                      node.total.replicas);
+    const bool lowers = draft.has_regions() && joined.size() == part.seats.size() &&
+                        draft.lowers_verdict(part, joined);
+    return std::tuple(draft.shortfall(part, joined), lowers,
+                      draft.crowd(part, staying, seat, kNoSeat),
+                      node.room(Reason::kDead) < part.given->bytes,
+                      part.topic->share(seat).replicas, node.total.replicas);
   });
 }
 

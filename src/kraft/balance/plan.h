@@ -20,14 +20,11 @@ namespace moldau::balance {
 inline constexpr int kIncomingMax = 20;
 // One round of balancing changes the order of at most this many replica lists without moving data.
 inline constexpr int kReordersMax = 1000;
-// Moves that relieve a full disk or even out replica counts must leave the receiving broker's disks
-// this many percentage points below Settings::disk_percent, so that the next write does not undo
-// them.
-inline constexpr int kDiskMarginPercent = 5;
 
 // Why a replica moves. The first five are the goals of a rebalance, by priority: replace dead
-// replicas, spread over racks, relieve full disks, even out replicas, and even out leaders. Only an
-// operator asks for the last two: draining a broker, and changing a replication factor.
+// replicas, spread over racks, relieve full disks, even out replicas and their bytes, and even out
+// leaders. Only an operator asks for the last two: draining a broker, and changing a replication
+// factor.
 enum class Reason : std::uint8_t { kDead, kRack, kDisk, kReplicas, kLeaders, kDrain, kFactor };
 // Returns "dead", "rack", "disk", "replicas", "leaders", "drain" or "factor". The texts are metric
 // labels, and are frozen.
@@ -75,7 +72,8 @@ struct Settings {
   bool automatic = false;
   // True to plan only the moves that may start at once, within kIncomingMax and kReordersMax.
   bool one_round = false;
-  // True to spread every topic over regions, even one that needs only one region.
+  // True to spread replicas over regions even where the cluster then could no longer lose a rack.
+  // That prepares a rule on regions, which makes the racks safe again.
   bool regions = false;
   int disk_percent = 80;
   base::Duration dead_after = base::Duration::max();

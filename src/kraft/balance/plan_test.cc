@@ -51,12 +51,12 @@ TEST(MovePlan, AtLeastAddsReplicasInOtherRacksAndWithinRegions) {
   EXPECT_FALSE(plan_at_least(placement, 3).has_value());
 }
 
-TEST(MovePlan, ANewBrokerGetsTheSmallestPartitionsOfEachTopic) {
+TEST(MovePlan, ANewBrokerGetsPartitionsOfTheUsualSizeOfEachTopic) {
   Placement placement = with_brokers({"", ""});
   for (const int bytes : {4000, 1000, 3000, 2000}) place(&placement, "busy", {1}, bytes);
   for (const int bytes : {1, 4, 3, 2}) place(&placement, "idle", {1}, bytes);
   const MovePlan plan = plan_rebalance(placement).moves;
-  EXPECT_EQ(copied(plan), 1000 + 2000 + 1 + 2);
+  EXPECT_EQ(copied(plan), 2000 + 3000 + 2 + 3);
   EXPECT_EQ(replica_counts(after(placement, plan), "busy"), (std::vector{2, 2}));
 }
 
@@ -65,7 +65,7 @@ TEST(MovePlan, TopicsOfOnePartitionAreSpreadToo) {
   for (int i = 1; i <= 6; ++i) place(&placement, "t" + std::to_string(i), {1}, i);
   const MovePlan plan = plan_rebalance(placement).moves;
   EXPECT_EQ(replica_counts(after(placement, plan)), (std::vector{2, 2, 2}));
-  EXPECT_EQ(copied(plan), 1 + 2 + 3 + 4);
+  EXPECT_EQ(copied(plan), 2 + 3 + 4 + 5);
 }
 
 TEST(MovePlan, LeadersAreEvenedOutWithoutCopying) {
@@ -210,13 +210,34 @@ TEST(MovePlan, NoReplicaGoesWhereItsResidencyForbids) {
   EXPECT_FALSE(plan_replication_factor(placement, {base::TopicName("patients")}, 3));
 }
 
-TEST(MovePlan, RegionsComeFirstOnlyWhereAskedFor) {
+TEST(MovePlan, RegionsComeBeforeRacks) {
   Placement placement = with_brokers({"eu/a", "eu/b", "eu/c", "us/a", "ap/a"});
   place(&placement, "t", {1, 2, 3});
-  EXPECT_TRUE(plan_rebalance(placement).moves.empty());
-  const PartitionMove move = plan_rebalance(placement, {.regions = true}).moves.at(0);
+  const PartitionMove move = plan_rebalance(placement).moves.at(0);
   EXPECT_TRUE(std::ranges::is_permutation(move.to, broker_ids({1, 4, 5})));
   EXPECT_EQ(move.reason, Reason::kRack);
+}
+
+TEST(MovePlan, TwoRegionsGetTwoReplicasEachUnlessARackCouldThenCommitAlone) {
+  Placement placement = with_brokers({"eu/a", "eu/b", "eu/c", "us/a", "us/a"});
+  place(&placement, "t", {1, 2, 3, 4});
+  TopicRules& rules = placement.topics[base::TopicName("t")];
+  rules.min_replicas = 2;
+  const Plan held = plan_rebalance(placement);
+  EXPECT_TRUE(held.moves.empty() && held.obstacles.empty());
+  EXPECT_EQ(plan_rebalance(placement, {.regions = true}).moves.at(0).added(), broker_ids({5}));
+  rules.min_regions = 2;
+  const MovePlan moves = plan_rebalance(placement).moves;
+  EXPECT_EQ(moves.at(0).added(), broker_ids({5}));
+  rules.min_regions = 1;
+  EXPECT_TRUE(plan_rebalance(after(placement, moves)).moves.empty());
+}
+
+TEST(MovePlan, ADrainKeepsTheVerdictWhereItCan) {
+  Placement placement = with_brokers({"eu/a", "eu/b", "eu/c", "us/a", "us/a", "eu/d"});
+  place(&placement, "t", {1, 2, 3, 4});
+  placement.topics[base::TopicName("t")].min_replicas = 2;
+  EXPECT_EQ(plan_drain(placement, {BrokerId(3)})->at(0).added(), broker_ids({6}));
 }
 
 TEST(MovePlan, LeadersAreEvenWithinTheBestRank) {

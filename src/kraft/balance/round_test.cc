@@ -118,6 +118,37 @@ TEST(BalanceRound, ReliefTakesTheSmallestThatSufficesOrElseTheLargestThatFits) {
   EXPECT_TRUE(relieved(255).empty());
 }
 
+TEST(BalanceRound, AFullDiskOfAClusterOfThreeNeedsSpaceAndNoRepair) {
+  Placement placement = striped({"", "", ""}, 3, 3, 3);
+  placement.brokers[0].disks = {{10'000, 1000}};
+  const Plan plan = plan_rebalance(placement, kRound);
+  EXPECT_TRUE(plan.obstacles.at(0).fix.starts_with("add disk space")) << plan.obstacles[0].fix;
+}
+
+TEST(BalanceRound, TheDirectoriesThatTheBrokerWillChooseNeedRoom) {
+  Placement placement = with_brokers({"", "", "", ""});
+  for (int i = 0; i < 3; ++i) place(&placement, "t", {1, 2, 4}, 200);
+  place(&placement, "old", {1, 2, 3});
+  stop_broker(&placement, 4);
+  PlacementBroker& target = placement.brokers[2];
+  const auto rebuilt = [&] { return copies_in(plan_rebalance(placement, kRound).moves); };
+  // After one replica both directories have one log.
+  target.disks = {{1000, 150}, {1000, 1000}};
+  EXPECT_EQ(rebuilt(), 1);
+  target.avoids_full_disks = true;
+  EXPECT_EQ(rebuilt(), 3);
+  target.disks = {{1000, 1000}, {1000, 300}};
+  EXPECT_EQ(rebuilt(), 0) << "the fuller directory has fewer logs, and is not near the limit";
+}
+
+TEST(BalanceRound, AnUnregisteredBrokerIsReplacedInAnyRegion) {
+  Placement placement = with_brokers({"eu/a", "eu/b", "", "eu/c", "us/a"});
+  place(&placement, "t", {1, 2, 3});
+  placement.topics[base::TopicName("t")].barred = {BrokerId(5)};
+  stop_broker(&placement, 3);
+  EXPECT_EQ(plan_rebalance(placement, kRound).moves.at(0).to, broker_ids({1, 2, 4}));
+}
+
 TEST(BalanceRound, ALostZoneWaitsForABrokerInThatZone) {
   Placement placement = with_brokers({"a", "a", "a", "b", "b", "b"});
   place(&placement, "t", {1, 2, 4, 5});

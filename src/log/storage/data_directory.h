@@ -171,6 +171,8 @@ class DataDirectory {
   [[nodiscard]] std::atomic<std::uint64_t>& awaited_bytes() const { return awaited_bytes_; }
   // New logs go elsewhere while they can. Any loop.
   [[nodiscard]] bool cordoned() const { return cordoned_; }
+  // Balancing has found the disk nearly as full as it allows, so new logs go elsewhere. Any loop.
+  [[nodiscard]] std::atomic<bool>& near_limit() const { return near_limit_; }
   [[nodiscard]] const std::vector<std::string>& to_delete() const { return to_delete_; }
   // Names of the directories of forks that were staged and not opened (fork.h).
   [[nodiscard]] const std::vector<std::string>& staged_forks() const { return staged_forks_; }
@@ -209,6 +211,7 @@ class DataDirectory {
   mutable std::atomic<bool> holds_reserve_ = false;
   mutable std::atomic<std::uint64_t> awaited_bytes_ = 0;
   std::atomic<bool> cordoned_ = false;
+  mutable std::atomic<bool> near_limit_ = false;
   std::vector<std::string> to_delete_;
   std::vector<std::string> staged_forks_;
   std::multimap<base::TopicPartition, std::string> futures_;

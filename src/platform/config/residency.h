@@ -41,6 +41,7 @@ class Residency {
   [[nodiscard]] static Residency of_topic(const Values& settings);
 
   [[nodiscard]] bool restricts() const { return !regions_.empty(); }
+  [[nodiscard]] bool names_one_region() const { return regions_.size() == 1; }
   [[nodiscard]] bool allows(std::string_view region) const;
   // Reports whether this rule allows every region that `other` allows.
   [[nodiscard]] bool covers(const Residency& other) const;

@@ -4,17 +4,11 @@
 
 #include "client/last_reason.h"
 #include "rt/sleep.h"
+#include "wire/balancing_tags.h"
 #include "wire/metadata_request.h"
 
 namespace moldau::client {
 namespace {
-
-PartitionInfo partition_info(const wire::MetadataResponse::MetadataResponsePartition& partition) {
-  return {.leader = partition.leader_id,
-          .leader_epoch = partition.leader_epoch,
-          .replicas = partition.replica_nodes,
-          .isr = partition.isr_nodes};
-}
 
 // Partitions come in any order; a hole is a partition without a leader.
 TopicInfo topic_info(const wire::MetadataResponse::MetadataResponseTopic& topic) {
@@ -22,7 +16,7 @@ TopicInfo topic_info(const wire::MetadataResponse::MetadataResponseTopic& topic)
   info.partitions.resize(topic.partitions.size());
   for (const auto& partition : topic.partitions) {
     const auto index = static_cast<std::size_t>(partition.partition_index.value());
-    if (index < info.partitions.size()) info.partitions[index] = partition_info(partition);
+    if (index < info.partitions.size()) info.partitions[index] = PartitionInfo::of(partition);
   }
   return info;
 }
@@ -48,6 +42,35 @@ constexpr base::Duration kOlderEpochsIgnoredMax = std::chrono::seconds(60);
 
 }  // namespace
 
+PartitionInfo PartitionInfo::of(
+    const wire::MetadataResponse::MetadataResponsePartition& partition) {
+  PartitionInfo info{.leader = partition.leader_id,
+                     .leader_epoch = partition.leader_epoch,
+                     .replicas = partition.replica_nodes,
+                     .isr = partition.isr_nodes};
+  if (auto adding = wire::adding_replicas_body_in(partition.unknown_tags)) {
+    info.adding = std::move(adding->replicas);
+  }
+  return info;
+}
+
+std::vector<base::BrokerId> PartitionInfo::counted_replicas() const {
+  std::vector<base::BrokerId> counted = replicas;
+  for (const base::BrokerId id : adding) std::erase(counted, id);
+  return counted;
+}
+
+bool PartitionInfo::is_under_replicated() const {
+  if (isr.size() >= replicas.size()) return false;
+  if (adding.empty()) return true;
+  return std::ranges::any_of(
+      counted_replicas(), [this](base::BrokerId id) { return std::ranges::count(isr, id) == 0; });
+}
+
+void ask_for_adding_replicas(wire::UnknownTags& metadata_request) {
+  metadata_request.push_back({.tag = wire::kAddingReplicasTag, .bytes = {}});
+}
+
 Cluster::Cluster(rt::Loop& loop, ClusterOptions options)
     : loop_(&loop), options_(std::move(options)), scope_(loop) {
   for (const rt::Endpoint& endpoint : options_.bootstrap) {
@@ -61,6 +84,7 @@ rt::Task<ClientResult<wire::MetadataResponse>> Cluster::refresh(
     std::optional<std::vector<base::TopicName>> topics, base::Instant deadline) {
   wire::MetadataRequest request;
   request.allow_auto_topic_creation = options_.create_topics;
+  ask_for_adding_replicas(request.unknown_tags);
   if (topics && topics->empty()) {
     request.topics.reset();
   } else if (topics) {

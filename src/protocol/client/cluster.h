@@ -46,7 +46,17 @@ struct PartitionInfo {
   base::LeaderEpoch leader_epoch = base::kNoLeaderEpoch;
   std::vector<base::BrokerId> replicas;
   std::vector<base::BrokerId> isr;
+  // Those of `replicas` that a move is adding. Apache Kafka and releases before 0.20.0 name none.
+  std::vector<base::BrokerId> adding{};
+
+  [[nodiscard]] static PartitionInfo of(
+      const wire::MetadataResponse::MetadataResponsePartition& partition);
+  // A copy under way is no fault, so the partition is judged by these replicas.
+  [[nodiscard]] std::vector<base::BrokerId> counted_replicas() const;
+  [[nodiscard]] bool is_under_replicated() const;
 };
+// Makes the response name PartitionInfo::adding.
+void ask_for_adding_replicas(wire::UnknownTags& metadata_request);
 struct TopicInfo {
   base::TopicName name;
   base::TopicId id;  // zero from brokers that have no ids

@@ -15,6 +15,16 @@ RackOf racks_of_nodes(const NodeRacks& racks) {
   };
 }
 
+bool has_regions(const NodeRacks& racks) {
+  std::set<std::string_view> regions;
+  bool named = false;
+  for (const auto& [id, rack] : racks) {
+    if (!rack.empty()) regions.insert(region_of(rack));
+    named = named || rack.contains('/');
+  }
+  return named && regions.size() > 1;
+}
+
 bool RackLoss::has_verdict() const {
   std::set<std::string_view> sites;
   bool named = kind_ == SiteKind::kRack;

@@ -19,6 +19,17 @@ enum class SiteKind : std::uint8_t { kRack, kRegion };
 using NodeRacks = std::map<base::BrokerId, std::string>;
 [[nodiscard]] RackOf racks_of_nodes(const NodeRacks& racks [[clang::lifetimebound]]);
 
+// Returns whether some rack has a slash, and the racks are in several regions.
+[[nodiscard]] bool has_regions(const NodeRacks& racks);
+
+// How many other replicas of a partition are in a broker's region, and in its rack. New topics and
+// moves take the broker with the least Crowd: regions count first.
+struct Crowd {
+  int region = 0;  // It is 0 unless the brokers have regions.
+  int rack = 0;
+  auto operator<=>(const Crowd&) const = default;
+};
+
 // The racks or regions whose loss would do harm. Each field names one such site, or is empty.
 struct SiteRisks {
   std::string_view commits_alone;  // Acknowledged records could be lost with this site.

@@ -60,6 +60,7 @@ rt::Task<Refusable<TopicMetadata>> ask_topic(Call* call, std::string name) {
   wire::MetadataRequest request;
   request.allow_auto_topic_creation = false;
   request.include_topic_authorized_operations = true;
+  client::ask_for_adding_replicas(request.unknown_tags);
   request.topics.emplace().push_back({.name = base::TopicName(name)});
   auto response = CO_TRY(refusable(co_await cluster->call_any<wire::MetadataResponse>(
       std::move(request), cluster->default_deadline())));

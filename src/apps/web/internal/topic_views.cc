@@ -53,7 +53,9 @@ struct TopicRow {
     return sum;
   }
   [[nodiscard]] std::size_t replicas() const {
-    return topic->partitions.empty() ? 0 : topic->partitions[0].replica_nodes.size();
+    return topic->partitions.empty()
+               ? 0
+               : client::PartitionInfo::of(topic->partitions[0]).counted_replicas().size();
   }
 };
 
@@ -94,7 +96,7 @@ json::object topic_row_document(const TopicRow& row, bool has_sizes, bool has_ra
   for (const auto& partition : row.topic->partitions) {
     if (partition.leader_id == base::kNoBroker) {
       ++leaderless;
-    } else if (partition.isr_nodes.size() < partition.replica_nodes.size()) {
+    } else if (client::PartitionInfo::of(partition).is_under_replicated()) {
       ++under_replicated;
     }
   }
@@ -192,6 +194,7 @@ rt::Task<Reply> view_topics(Call* call) {
   LogDirs dirs = CO_TRY(co_await ask_sizes(call, {.all = true}, &not_seen));
   wire::MetadataRequest request{.topics = std::nullopt};
   request.allow_auto_topic_creation = false;
+  client::ask_for_adding_replicas(request.unknown_tags);
   auto metadata = CO_TRY(refusable(co_await call->cluster->call_any<wire::MetadataResponse>(
       std::move(request), call->cluster->default_deadline())));
   std::size_t partitions = 0;

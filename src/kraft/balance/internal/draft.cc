@@ -8,6 +8,39 @@
 #include "metadata/rack_rules.h"
 
 namespace moldau::balance {
+namespace {
+
+constexpr std::int64_t kUnlimitedBytes = std::numeric_limits<std::int64_t>::max() / 2;
+
+std::vector<OpenDisk> open_disks_of(const PlacementBroker& broker, int percent) {
+  std::vector<OpenDisk> open;
+  for (int index = 0; const Disk& disk : broker.disks) {
+    OpenDisk one{.index = index++, .room = kUnlimitedBytes, .spare = kUnlimitedBytes};
+    if (disk.total_bytes > 0) {
+      one.room = -disk.bytes_above(percent);
+      one.spare = -disk.bytes_above_margin(percent);
+    }
+    if (!disk.cordoned) open.push_back(one);
+  }
+  const auto is_full = [](const OpenDisk& disk) { return disk.spare < 0; };
+  if (broker.avoids_full_disks && !std::ranges::all_of(open, is_full)) std::erase_if(open, is_full);
+  return open;
+}
+
+}  // namespace
+
+// A broker puts each new replica into the directory with the fewest logs. The replicas arrive in
+// any order, so every directory that one of them can reach must have room for all.
+std::int64_t Node::room(Reason goal) const {
+  std::int64_t least = kUnlimitedBytes;
+  if (open_disks.empty()) return least;
+  const int fewest = std::ranges::min(open_disks, {}, &OpenDisk::logs).logs;
+  for (const OpenDisk& disk : open_disks) {
+    if (disk.logs > fewest + incoming) continue;
+    least = std::min(least, goal < Reason::kDisk ? disk.room : disk.spare);
+  }
+  return least - incoming_bytes;
+}
 
 Share TopicDraft::share(Seat seat) const {
   const auto found = std::ranges::lower_bound(shares, seat, {}, &Share::seat);
@@ -30,6 +63,7 @@ Draft::Draft(const Placement& placement, const Settings& settings) : settings_(s
     if (topic == nullptr) topic = add_topic(placement, given.id.topic);
     parts_.push_back({.given = &given, .topic = topic, .seats = std::move(seats)});
     count(parts_.back(), 1);
+    count_logs(parts_.back());
   }
 }
 
@@ -38,23 +72,19 @@ void Draft::add_nodes(const Placement& placement) {
   const auto number = [&numbers](std::string_view name) {
     return numbers.try_emplace(std::string(name), numbers.size()).first->second;
   };
-  // No disk gets above 100 %, so relief cannot undo a move there.
   const int limit = settings_.disk_percent;
-  const int margin = limit == 100 ? limit : limit - kDiskMarginPercent;
   for (const PlacementBroker& broker : placement.brokers) {
     Node node{.given = &broker,
               .rack = number(broker.rack),
               .region = number(metadata::region_of(broker.rack)),
               .dead = broker.down_for >= settings_.dead_after,
-              .takes = broker.available && !broker.excluded && !broker.down_for};
-    for (const Disk& disk : broker.disks) {
-      node.excess.push_back(disk.bytes_above(limit));
-      if (disk.cordoned || disk.total_bytes <= 0) continue;
-      node.room = std::min(node.room, -node.excess.back());
-      node.spare = std::min(node.spare, -disk.bytes_above(margin));
-    }
+              .takes = broker.available && !broker.excluded && !broker.down_for,
+              .open_disks = open_disks_of(broker, limit)};
+    for (const Disk& disk : broker.disks) node.excess.push_back(disk.bytes_above(limit));
     nodes_.push_back(std::move(node));
+    racks_[broker.id] = broker.rack;
   }
+  has_regions_ = metadata::has_regions(racks_);
   std::ranges::sort(nodes_, {}, [](const Node& node) { return node.given->id; });
 }
 
@@ -62,7 +92,6 @@ TopicDraft* Draft::add_topic(const Placement& placement, const base::TopicName& 
   const auto rules = placement.topics.find(name);
   TopicDraft& topic = topics_.emplace_back();
   topic.rules = rules == placement.topics.end() ? &no_rules_ : &rules->second;
-  topic.by_region = settings_.regions || topic.rules->min_regions > 1;
   if (topic.rules->leader_racks.empty()) return &topic;
   // Most topics inherit the cluster's list.
   if (topics_.size() > 1) {
@@ -119,8 +148,8 @@ Crowd Draft::crowd(const Part& part, const Seats& seats, Seat seat, Seat leaving
   const Node& own = nodes_[seat];
   Crowd met;
   if (own.rack == 0) {
-    // It shares no rack. But it adds none to a commit either, like a replica that shares one.
-    if (part.topic->has_rule()) met = {.region = 1, .rack = 1};
+    // It shares no site. But it adds none to a commit either, like a replica that shares one.
+    met = {.region = 1, .rack = part.topic->has_rule() ? 1 : 0};
   } else {
     for (const Seat other : seats) {
       if (other == leaving) continue;
@@ -128,7 +157,7 @@ Crowd Draft::crowd(const Part& part, const Seats& seats, Seat seat, Seat leaving
       if (nodes_[other].rack == own.rack) ++met.rack;
     }
   }
-  if (!part.topic->by_region) met.region = 0;
+  if (!has_regions_) met.region = 0;
   return met;
 }
 
@@ -145,6 +174,29 @@ int Draft::shortfall(const Part& part, const Seats& seats) const {
   return lacking(rules.min_racks, &Node::rack) + lacking(rules.min_regions, &Node::region);
 }
 
+bool Draft::lowers_verdict(const Part& part, const Seats& next) const {
+  const TopicRules& rules = *part.topic->rules;
+  const metadata::Minimum minimum{rules.min_replicas, rules.min_racks, rules.min_regions};
+  const BrokerIds before = ids(part.seats);
+  const BrokerIds after = ids(next);
+  const auto lowers = [&](metadata::SiteKind kind) {
+    const metadata::RackLoss loss(kind, racks_);
+    return loss.of_partition(before, before, minimum).none() &&
+           !loss.of_partition(after, after, minimum).none();
+  };
+  return lowers(metadata::SiteKind::kRack) || (has_regions_ && lowers(metadata::SiteKind::kRegion));
+}
+
+void Draft::count_logs(const Part& part) {
+  for (const base::BrokerId broker : part.given->replicas) {
+    const Seat holder = seat(broker);
+    std::vector<OpenDisk>& open = nodes_[holder].open_disks;
+    if (open.size() < 2 || holds(part.given->adding, broker)) continue;
+    const auto disk = std::ranges::find(open, disk_of(part, holder), &OpenDisk::index);
+    if (disk != open.end()) ++disk->logs;
+  }
+}
+
 void Draft::count(const Part& part, int sign) {
   const PlacedPartition& given = *part.given;
   std::vector<Share>& shares = part.topic->shares;
@@ -158,14 +210,14 @@ void Draft::count(const Part& part, int sign) {
       share->replicas += sign;
       if (seat == part.seats.front()) share->leaders += sign;
     }
+    node.bytes += sign * given.bytes;
     const bool copying = holds(given.adding, id(seat));
     if (!copying && holds(given.replicas, id(seat))) continue;
     const std::int64_t bytes =
         given.bytes - (copying ? std::min(given.bytes_copied, given.bytes) : 0);
     node.incoming += sign;
     if (part.topic->rules->tiered) node.incoming_tiered += sign;
-    node.room -= sign * bytes;
-    node.spare -= sign * bytes;
+    node.incoming_bytes += sign * bytes;
   }
   if (!part.changed && !given.moving()) return;
   for (const base::BrokerId broker : given.replicas) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "balance/plan.h"
+#include "metadata/rack_loss.h"
 
 namespace moldau::balance {
 
@@ -29,6 +30,16 @@ struct Share {
   int leaders = 0;  // The number of partitions whose preferred leader is this broker.
 };
 
+// A directory that may get new replicas.
+struct OpenDisk {
+  int index = 0;  // in PlacementBroker::disks
+  int logs = 0;   // The number of its replicas, without those that moves are adding.
+  // The bytes that it can take before it reaches Settings::disk_percent, and before it comes within
+  // kDiskMarginPercent of that. A departing replica frees no space until it has left.
+  std::int64_t room = 0;
+  std::int64_t spare = 0;
+};
+
 struct Node {
   const PlacementBroker* given = nullptr;
   std::size_t rack = 0;  // The number of the broker's rack; 0 if it has none.
@@ -40,25 +51,24 @@ struct Node {
   Share total{};
   int incoming = 0;
   int incoming_tiered = 0;
-  // `room` is the bytes that the broker can take before a disk reaches Settings::disk_percent, and
-  // `spare` the bytes before it comes within kDiskMarginPercent of that. The broker picks the
-  // directory of a new replica, so both are computed for its fullest disk. A departing replica
-  // frees no space until it has left.
-  std::int64_t room = std::numeric_limits<std::int64_t>::max() / 2;
-  std::int64_t spare = room;
+  std::int64_t bytes = 0;           // of the replicas in `total`
+  std::int64_t incoming_bytes = 0;  // what the replicas in `incoming` have yet to copy
+  std::vector<OpenDisk> open_disks{};
   std::int64_t leaving_bytes = 0;
   // For each disk, the bytes by which it exceeds Settings::disk_percent once the departing replicas
   // have left.
   std::vector<std::int64_t> excess{};
+
+  // Returns the bytes that one more replica may have, if it moves for `goal`.
+  [[nodiscard]] std::int64_t room(Reason goal) const;
 };
 
 struct Part;
 
 struct TopicDraft {
   const TopicRules* rules = nullptr;
-  bool by_region = false;
   // The partitions that may be moved to even out the brokers' numbers of replicas and leaders,
-  // smallest first.
+  // those of the most usual size first.
   std::vector<Part*> parts{};
   // How many of the topic's replicas and leaders each broker has, sorted by broker. Only brokers
   // that have held a replica are listed.
@@ -79,12 +89,7 @@ struct Part {
   Reason reason = Reason::kReplicas;
 };
 
-// Counts the other replicas of a partition that are in a broker's region and in its rack.
-struct Crowd {
-  int region = 0;  // It is 0 unless the topic is spread over regions.
-  int rack = 0;
-  auto operator<=>(const Crowd&) const = default;
-};
+using metadata::Crowd;
 
 class Draft {
  public:
@@ -108,11 +113,14 @@ class Draft {
   // Returns whether the broker has the partition on a disk whose reported usage is over the limit.
   [[nodiscard]] bool is_on_full_disk(const Part& part, Seat seat) const;
   // Counts the brokers of `seats`, other than `leaving`, that share a region or a rack with `seat`.
-  // A broker without a rack gets 1 for each if the topic needs several racks or regions, else 0.
   [[nodiscard]] Crowd crowd(const Part& part, const Seats& seats, Seat seat, Seat leaving) const;
   // Returns how many racks and regions the brokers `seats` are short of the topic's
   // moldau.min.insync.racks and moldau.min.insync.regions, added together.
   [[nodiscard]] int shortfall(const Part& part, const Seats& seats) const;
+  // Returns whether the partition could lose any rack, or any region, on its present brokers, but
+  // not on the brokers `next`.
+  [[nodiscard]] bool lowers_verdict(const Part& part, const Seats& next) const;
+  [[nodiscard]] bool has_regions() const { return has_regions_; }
 
   // Each of these three changes a partition's replica list as one step of the plan.
   void assign(Part& part, Seats next, Reason reason);
@@ -129,10 +137,13 @@ class Draft {
   void add_nodes(const Placement& placement);
   TopicDraft* add_topic(const Placement& placement, const base::TopicName& name);
   void count(const Part& part, int sign);
+  void count_logs(const Part& part);
 
   Settings settings_;
   TopicRules no_rules_;
   std::vector<Node> nodes_;
+  metadata::NodeRacks racks_;
+  bool has_regions_ = false;
   // Like parts_, this is never reallocated, so pointers stay valid.
   std::vector<TopicDraft> topics_;
   std::vector<Part> parts_;

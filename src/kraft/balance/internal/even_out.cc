@@ -1,5 +1,6 @@
 // Goals 4 and 5 of a rebalance: even counts of replicas and of preferred leaders. A step from a
 // broker to one with at least two fewer lowers the sum of squares.
+#include <cmath>
 #include <tuple>
 
 #include "balance/internal/steps.h"
@@ -214,21 +215,38 @@ class Evener {
   bool tolerant_ = false;
 };
 
+// Replicas of the mean size even out the bytes together with the counts.
+void sort_by_usual_size(std::vector<Part*>& parts) {
+  if (parts.size() < 2) return;
+  double mean = 0;
+  for (const Part* part : parts) mean += static_cast<double>(part->given->bytes);
+  mean /= static_cast<double>(parts.size());
+  std::vector<std::pair<double, Part*>> by_distance;
+  by_distance.reserve(parts.size());
+  for (Part* part : parts) {
+    by_distance.emplace_back(std::abs(static_cast<double>(part->given->bytes) - mean), part);
+  }
+  std::ranges::sort(by_distance);
+  std::ranges::transform(by_distance, parts.begin(), &std::pair<double, Part*>::second);
+}
+
 }  // namespace
 
 void even_out(Draft& draft, Obstacles& obstacles) {
-  std::vector<std::pair<std::int64_t, Part*>> by_size;
+  std::vector<Part*> movable;
   for (Part& part : draft.parts()) {
     if (check_source(draft, part, Reason::kReplicas) != Cause::kNone) continue;
-    by_size.emplace_back(part.given->bytes, &part);
+    movable.push_back(&part);
+    part.topic->parts.push_back(&part);
   }
-  std::ranges::sort(by_size);
-  std::vector<Part*> movable;
-  for (const auto& [bytes, part] : by_size) {
-    movable.push_back(part);
-    part->topic->parts.push_back(part);
-  }
+  sort_by_usual_size(movable);
+  for (TopicDraft& topic : draft.topics()) sort_by_usual_size(topic.parts);
   const bool placed = Evener(draft, obstacles, Reason::kReplicas).run(movable);
+  // A partition that is moving cannot be chosen, and the next best choice might have to be undone.
+  const auto receives = [](const Node& node) { return node.incoming > 0; };
+  if (placed && !(draft.settings().one_round && std::ranges::any_of(draft.nodes(), receives))) {
+    even_bytes(draft, movable);
+  }
   for (Part* part : movable) {
     if (may_reorder(draft, *part)) draft.sort_by_rank(*part);
   }

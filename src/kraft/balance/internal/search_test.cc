@@ -21,17 +21,21 @@ constexpr int kSearchStride = 37;
 #else
 constexpr int kSearchStride = 1;
 #endif
-constexpr int kSearchStarts = 6 * 6 * 10 * 6 * 5 * 5;
+constexpr int kSearchStarts = 7 * 6 * 10 * 6 * 5 * 5;
 constexpr int kSearchStepsMax = 16;
 
 Placement search_start(int number, base::Rng& rng) {
   const auto digit = [&number](int base) { return std::exchange(number, number / base) % base; };
-  static const std::vector<std::vector<std::string>> kRacks{
-      {"", "", "", ""},     {"a", "a", "a", "b"}, {"a", "a", "b", "b"},
-      {"a", "a", "b", "c"}, {"a", "b", "c", "d"}, {"a/1", "a/2", "b/1", "b/1"}};
+  static const std::vector<std::vector<std::string>> kRacks{{"", "", "", ""},
+                                                            {"a", "a", "a", "b"},
+                                                            {"a", "a", "b", "b"},
+                                                            {"a", "a", "b", "c"},
+                                                            {"a", "b", "c", "d"},
+                                                            {"a/1", "a/2", "b/1", "b/1"},
+                                                            {"a/1", "a/2", "a/3", "b/1"}};
   static const std::vector<std::vector<int>> kSets{
       {1, 2}, {1, 3}, {1, 4}, {2, 3}, {2, 4}, {3, 4}, {1, 2, 3}, {1, 2, 4}, {1, 3, 4}, {2, 3, 4}};
-  Placement world = with_brokers(kRacks[static_cast<std::size_t>(digit(6))]);
+  Placement world = with_brokers(kRacks[static_cast<std::size_t>(digit(7))]);
   const int small = digit(5);
   for (PlacementBroker& broker : world.brokers) {
     const std::int64_t size = broker.id.value() == small ? 100 : 200;
@@ -44,7 +48,7 @@ Placement search_start(int number, base::Rng& rng) {
     place(&world, set.size() == 2 ? "t" : "u", set, bytes);
     for (const int id : set) world.brokers[slot(BrokerId(id))].disks[0].free_bytes -= bytes;
   }
-  world.topics[base::TopicName("t")].min_regions = world.brokers[0].rack == "a/1" ? 2 : 1;
+  world.topics[base::TopicName("t")];
   world.topics[base::TopicName("u")];
   if (const int dead = digit(5)) stop_broker(&world, dead);
   return world;
@@ -53,7 +57,8 @@ Placement search_start(int number, base::Rng& rng) {
 // Whether another start is the same but for the ids of two brokers.
 bool has_twin(const Placement& start) {
   const auto alone = [&](const PlacementBroker& one) {
-    return std::ranges::count(start.brokers, one.rack, &PlacementBroker::rack) == 1;
+    return !one.rack.contains('/') &&
+           std::ranges::count(start.brokers, one.rack, &PlacementBroker::rack) == 1;
   };
   const auto state = [](const auto& one) {
     return std::pair(one.down_for, one.disks[0].total_bytes);
@@ -125,9 +130,7 @@ class Judge {
     if (outage_) return "outage";
     if (!part.can_commit || part.leader == base::kNoBroker) return "commit";
     if (next.size() != part.replicas.size()) return "factor";
-    const auto [regions, racks] = sharing(part, part.replicas);
-    const auto [regions_next, racks_next] = sharing(part, next);
-    if (regions_next > regions || racks_next > racks) return "spread";
+    if (sharing(next) > sharing(part.replicas)) return "spread";
     const Cost before = cost(index, part.replicas);
     const Cost then = cost(index, next);
     if (then >= before) return "cost";
@@ -165,8 +168,8 @@ class Judge {
           if (to.id == from) continue;
           BrokerIds next = part.replicas;
           for (BrokerId& id : next) id = id == from ? to.id : id == to.id ? from : id;
-          could_spread |= !rules(part).barred.contains(to.id) &&
-                          sharing(part, next) < sharing(part, part.replicas);
+          could_spread |=
+              !rules(part).barred.contains(to.id) && sharing(next) < sharing(part.replicas);
           Reason goal{};
           if (forbids(index, next, &goal) == nullptr && is_owed(goal, from, to.id))
             return "a step is left";
@@ -211,14 +214,13 @@ class Judge {
            });
   }
 
-  // The pairs of replicas in one region, where that counts, and in one rack.
-  [[nodiscard]] std::pair<int, int> sharing(const PlacedPartition& part,
-                                            const BrokerIds& ids) const {
+  // The pairs of replicas in one region, and in one rack.
+  [[nodiscard]] std::pair<int, int> sharing(const BrokerIds& ids) const {
     std::pair<int, int> pairs;
     for (const BrokerId a : ids) {
       for (const BrokerId b : ids) {
         if (a >= b || broker(a).rack.empty() || broker(a).rack[0] != broker(b).rack[0]) continue;
-        pairs.first += rules(part).min_regions > 1 ? 1 : 0;
+        ++pairs.first;
         pairs.second += broker(a).rack == broker(b).rack ? 1 : 0;
       }
     }
@@ -241,7 +243,7 @@ class Judge {
         ++replicas[slot(id)][topic];
       }
       ++leaders[slot(ids[0])][topic];
-      const auto [regions, racks] = sharing(part, ids);
+      const auto [regions, racks] = sharing(ids);
       sum[1] += regions;
       sum[2] += racks;
       const auto unlisted = [this](BrokerId id) { return !broker(id).rack.starts_with('b'); };
@@ -339,10 +341,12 @@ TEST(BalanceSearch, ItFailsWithoutAnyOneRule) {
       [](Placement& seen, Settings&) {
         for (auto& one : seen.partitions) one.isr = one.replicas;
       },
-      [](Placement& seen, Settings&) { seen.topics.begin()->second.min_regions = 1; },
+      [](Placement& seen, Settings&) {
+        for (auto& one : seen.brokers) std::erase(one.rack, '/');
+      },
       [](Placement& seen, Settings&) { seen.topics.begin()->second.barred.clear(); },
       [](Placement& seen, Settings&) { seen.topics.begin()->second.leader_racks.clear(); }};
-  for (std::size_t i = 0; i < blinders.size(); ++i) EXPECT_NE(search(7, 2, blinders[i]), "") << i;
+  for (std::size_t i = 0; i < blinders.size(); ++i) EXPECT_NE(search(11, 2, blinders[i]), "") << i;
 }
 
 }  // namespace

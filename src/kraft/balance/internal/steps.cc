@@ -20,11 +20,23 @@ bool narrows_isr(const Draft& draft, const Part& part, Seat from, Seat to) {
   return draft.shortfall(part, isr) > before;
 }
 
+// Fewer pairs in one region can mean more pairs in one rack, and under a rule on racks a region can
+// commit alone with two of them. Without regions, the order of Crowd is that of the verdict.
+bool weakens(const Draft& draft, const Part& part, Seat from, Seat to, bool same_crowd) {
+  // With up to four replicas, the same crowd is the same layout under other names.
+  constexpr std::size_t kAlikeReplicasMax = 4;
+  if (!draft.has_regions() || (same_crowd && part.seats.size() <= kAlikeReplicasMax)) return false;
+  Seats next = part.seats;
+  std::ranges::replace(next, from, to);
+  return draft.shortfall(part, next) > draft.shortfall(part, part.seats) ||
+         (!draft.settings().regions && draft.lowers_verdict(part, next));
+}
+
 Cause check_target(const Draft& draft, const Part& part, const Node& node, Reason goal) {
   if (node.given->down_for) return node.dead ? Cause::kTargetDead : Cause::kDown;
   if (!node.takes) return Cause::kCordoned;
   if (!node.given->disks_current) return Cause::kBusy;
-  const std::int64_t lacking = part.given->bytes - (goal < Reason::kDisk ? node.room : node.spare);
+  const std::int64_t lacking = part.given->bytes - node.room(goal);
   if (lacking > 0) return lacking > node.leaving_bytes ? Cause::kFull : Cause::kMoving;
   if (node.given->active_for < draft.settings().target_after) return Cause::kBusy;
   if (!draft.settings().one_round) return Cause::kNone;
@@ -47,7 +59,11 @@ const char* goal_text(Reason goal) {
   return "replicas are not evened out";
 }
 
-Wording cause_text(Cause cause) {
+Wording cause_text(Reason goal, Cause cause) {
+  const char* const no_place =
+      goal == Reason::kDisk
+          ? "add disk space or a broker{3}, shorten retention, or raise moldau.balance.disk.percent"
+          : "repair broker {1} or its disk, or add a broker{3}";
   switch (cause) {
     case Cause::kOutage:
       return {"nothing moves while half or more of the brokers with replicas are down",
@@ -63,15 +79,13 @@ Wording cause_text(Cause cause) {
       return {"the topic of {0} is left out of balancing",
               "move it by hand, or take it out of moldau.balance.exclude.topics"};
     case Cause::kNoBroker:
-      return {"every broker that may hold {0} has a replica of it",
-              "repair broker {1} or its disk, or add a broker{3}"};
+      return {"every broker that may hold {0} has a replica of it", no_place};
     case Cause::kTargetDead:
       return {
           "broker {2}, which could take a replica, is dead",
           "start it, or add a broker in its place and run: moldau cluster remove {2} --execute"};
     case Cause::kSpread:
-      return {"a move would crowd {0} into other racks or regions",
-              "repair broker {1} or its disk, or add a broker{3}"};
+      return {"a move would crowd {0} into other racks or regions", no_place};
     case Cause::kCordoned:
       return {"broker {2}, which could take a replica, is excluded or has no open directory",
               "add a broker, or end a cordon: moldau config unset broker {2} cordoned.log.dirs"};
@@ -112,12 +126,17 @@ Cause check_source(const Draft& draft, const Part& part, Reason goal) {
 
 Cause check_replace(const Draft& draft, const Part& part, Seat from, Seat to, Reason goal) {
   if (holds(part.seats, to) || draft.is_barred(part, to)) return Cause::kNoBroker;
-  const Crowd before = draft.crowd(part, part.seats, from, from);
+  Crowd before = draft.crowd(part, part.seats, from, from);
   const Crowd after = draft.crowd(part, part.seats, to, from);
-  const bool narrows = after.region > before.region || after.rack > before.rack;
+  // Nobody knows the region of an unregistered broker, so any region may replace it.
+  if (goal == Reason::kDead && draft.node(from).rack == 0) before.region = after.region;
   const bool rackless = draft.node(to).rack == 0;
-  if (goal == Reason::kRack && (narrows || rackless || after == before)) return Cause::kNoBroker;
-  if (narrows || narrows_isr(draft, part, from, to)) return Cause::kSpread;
+  if (goal == Reason::kRack && (rackless || after >= before)) return Cause::kNoBroker;
+  if (after > before) return Cause::kSpread;
+  if (draft.node(from).rack != 0 && weakens(draft, part, from, to, after == before)) {
+    return goal == Reason::kRack ? Cause::kNoBroker : Cause::kSpread;
+  }
+  if (narrows_isr(draft, part, from, to)) return Cause::kSpread;
   if (draft.settings().automatic && rackless && draft.node(from).rack != 0 && before.rack == 0) {
     return Cause::kSpread;
   }
@@ -157,7 +176,7 @@ std::vector<Obstacle> Obstacles::list(const Draft& draft) const {
       what += fmt::format(" (one of {} such cases)", example.cases);
     }
     what += goal == Reason::kReplicas ? ", because " : ", but ";
-    const Wording wording = cause_text(cause);
+    const Wording wording = cause_text(goal, cause);
     obstacles.push_back({.goal = goal,
                          .passes = cause >= Cause::kDown,
                          .what = filled(what + wording.why),

@@ -59,8 +59,10 @@ class Obstacles {
   std::map<std::pair<Reason, Cause>, Example> noted_;
 };
 
-// Evens out the brokers' counts of replicas and preferred leaders (goals 4 and 5 in README.md).
+// Evens out the brokers' replicas, bytes and preferred leaders (goals 4 and 5 in README.md).
 void even_out(Draft& draft, Obstacles& obstacles);
+// Evens out the brokers' bytes with the partitions `movable`, and leaves their counts as even.
+void even_bytes(Draft& draft, const std::vector<Part*>& movable);
 // Pursues all five goals in order, and returns the resulting plan.
 [[nodiscard]] Plan rebalance(Draft& draft);
 

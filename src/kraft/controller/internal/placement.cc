@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "config/residency.h"
+#include "metadata/rack_loss.h"
 #include "metadata/rack_rules.h"
 
 namespace moldau::controller {
@@ -128,39 +129,47 @@ class Racks {
   std::int64_t unfenced_ = 0;
 };
 
-// Places for a topic whose commits need several racks or regions. A stripe would not do: it knows
-// no regions, and takes the brokers without a rack for one more rack.
+// Places over regions, and for a topic whose commits need several racks. A stripe would not do: it
+// knows no regions, and takes the brokers without a rack for one more rack.
 class SiteSpread {
  public:
   SiteSpread(const std::vector<UsableBroker>& brokers, const RackLayout& layout)
-      : min_racks_(layout.min_racks), by_region_(layout.min_regions > 1) {
+      : min_racks_(layout.min_racks) {
+    metadata::NodeRacks racks;
     for (const UsableBroker& broker : brokers) {
       const std::string_view region = config::region_of_rack(broker.rack);
       seats_.push_back(
           {.broker = &broker, .region = region, .has_rack = !broker.rack.value_or("").empty()});
+      racks[broker.id] = broker.rack.value_or("");
     }
+    has_regions_ = metadata::has_regions(racks);
   }
+
+  [[nodiscard]] bool has_regions() const { return has_regions_; }
 
   std::vector<base::BrokerId> place(std::int32_t replication_factor, base::Rng& chance) {
     shuffle(seats_, chance);
     // A broker without a rack adds none, like one whose rack has a replica.
-    for (Seat& seat : seats_) seat.in_region = seat.in_rack = seat.has_rack ? 0 : 1;
+    for (Seat& seat : seats_) {
+      const int others = seat.has_rack ? 0 : 1;
+      seat.crowd = {.region = has_regions_ ? others : 0, .rack = others};
+    }
     std::vector<base::BrokerId> replicas;
     int racks = 0;
     for (auto next = seats_.begin(); std::cmp_less(replicas.size(), replication_factor); ++next) {
       const auto worse = [&](const Seat& seat) {
         return std::tuple(replicas.empty() && seat.broker->fenced,
-                          racks < min_racks_ && seat.in_rack > 0, by_region_ ? seat.in_region : 0,
-                          seat.in_rack, seat.broker->fenced, seat.replicas);
+                          racks < min_racks_ && seat.crowd.rack > 0, seat.crowd,
+                          seat.broker->fenced, seat.replicas);
       };
       std::iter_swap(next, std::ranges::min_element(next, seats_.end(), {}, worse));
       replicas.push_back(next->broker->id);
       ++next->replicas;
-      if (next->in_rack == 0) ++racks;
+      if (next->crowd.rack == 0) ++racks;
       if (!next->has_rack) continue;
       for (Seat& seat : seats_) {
-        if (seat.region == next->region) ++seat.in_region;
-        if (seat.broker->rack == next->broker->rack) ++seat.in_rack;
+        if (has_regions_ && seat.region == next->region) ++seat.crowd.region;
+        if (seat.broker->rack == next->broker->rack) ++seat.crowd.rack;
       }
     }
     return replicas;
@@ -171,13 +180,12 @@ class SiteSpread {
     const UsableBroker* broker = nullptr;
     std::string_view region;
     bool has_rack = false;
-    int replicas = 0;   // of all partitions
-    int in_region = 0;  // of the partition that is being placed
-    int in_rack = 0;
+    int replicas = 0;         // of all partitions
+    metadata::Crowd crowd{};  // of the partition that is being placed
   };
 
   int min_racks_;
-  bool by_region_;
+  bool has_regions_ = false;
   std::vector<Seat> seats_;
 };
 
@@ -229,8 +237,8 @@ std::expected<std::vector<std::vector<base::BrokerId>>, std::string> place_repli
   }
   std::vector<std::vector<base::BrokerId>> placed;
   placed.reserve(static_cast<std::size_t>(partitions));
-  const bool spans = layout.min_racks > 1 || layout.min_regions > 1;
   SiteSpread sites(brokers, layout);
+  const bool spans = sites.has_regions() || layout.min_racks > 1 || layout.min_regions > 1;
   for (std::int32_t i = 0; i < partitions; ++i) {
     placed.push_back(spans ? sites.place(replication_factor, chance)
                            : racks.place(replication_factor));

@@ -21,10 +21,11 @@ struct UsableBroker {
   bool fenced = false;
 };
 
-// What a topic asks of its racks. With the defaults the placement is that of Apache Kafka.
+// What a topic asks of its racks. With the defaults, and without regions, the placement is that of
+// Apache Kafka.
 struct RackLayout {
   int min_racks = 1;
-  int min_regions = 1;  // above 1, the replicas spread over regions first
+  int min_regions = 1;
   std::vector<std::string> leader_racks{};
 };
 

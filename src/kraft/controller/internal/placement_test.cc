@@ -41,7 +41,7 @@ TEST(Placement, RegionsComeBeforeRacksAndABrokerWithoutARackIsNone) {
   all[4].fenced = true;
   base::Rng rng(1);
   std::map<int, int> held;
-  const auto placed = place_replicas(all, 30, 3, rng, {.min_regions = 2});
+  const auto placed = place_replicas(all, 30, 3, rng);
   for (const auto& replicas : placed.value()) {
     EXPECT_NE(replicas[0], BrokerId(4));
     for (const BrokerId id : replicas) ++held[id.value()];

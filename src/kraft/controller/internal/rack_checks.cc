@@ -79,7 +79,7 @@ std::string why_not_raised(const metadata::Image& before, const metadata::Image&
   }
   return found.message(
       "Give the brokers a broker.rack, add replicas (moldau cluster replicate) and spread them "
-      "(moldau cluster rebalance, with --regions for regions), or give those topics a lower value "
+      "(moldau cluster rebalance), or give those topics a lower value "
       "of their own.");
 }
 

@@ -92,17 +92,17 @@ constexpr Key kLogRows[] = {
      kHonoured, "How many replicas must have a record before acks=all is answered."},
     {"moldau.min.insync.racks", Type::kInt, "1", at_least(1), Importance::kMedium,
      Update::kClusterWide, kHonoured,
-     "Experimental. In how many racks a record must be before it is committed; 1 is no rule. Set "
+     "In how many racks a record must be before it is committed; 1 is no rule. Set "
      "it for all brokers; a file only seeds a new cluster.",
      true},
     {"moldau.min.insync.regions", Type::kInt, "1", at_least(1), Importance::kMedium,
      Update::kClusterWide, kHonoured,
-     "Experimental. In how many regions a record must be before it is committed; 1 is no rule. Set "
+     "In how many regions a record must be before it is committed; 1 is no rule. Set "
      "it for all brokers; a file only seeds a new cluster.",
      true},
     {"moldau.leader.racks", Type::kList, "", any(), Importance::kMedium, Update::kClusterWide,
      kHonoured,
-     "Experimental. The racks or regions that should lead, best first. Set it for all brokers; a "
+     "The racks or regions that should lead, best first. Set it for all brokers; a "
      "file only seeds a new cluster.",
      true},
     {"message.max.bytes", Type::kInt, "1048588", at_least(0), Importance::kHigh,

@@ -194,7 +194,7 @@ constexpr Key kNodeRows[] = {
      "changes no topic that exists."},
     {"moldau.balance.enable", Type::kBoolean, "false", any(), Importance::kMedium,
      Update::kClusterWide, kHonoured,
-     "Experimental. The active controller moves replicas off dead brokers and full disks, and "
+     "The active controller moves replicas off dead brokers and full disks, and "
      "spreads them over racks and brokers. Turning it off lets running moves end."},
     {"moldau.balance.interval.ms", Type::kInt, "30000", at_least(100), Importance::kLow,
      Update::kClusterWide, kHonoured,

@@ -91,8 +91,11 @@ namespace {
 // Whether a new log goes rather to the one than to the other. The controller gives no replica to a
 // broker whose directories are all cordoned, but one may be on its way.
 bool is_better(const DataDirectory& one, const DataDirectory& other) {
-  return std::pair(one.cordoned(), one.log_count().load()) <
-         std::pair(other.cordoned(), other.log_count().load());
+  const auto load = [](const DataDirectory& directory) {
+    return std::tuple(directory.cordoned(), directory.near_limit().load(),
+                      directory.log_count().load());
+  };
+  return load(one) < load(other);
 }
 
 }  // namespace
