@@ -26,7 +26,7 @@ def line_of(row: findings.Row, names: set[str]) -> str:
     page, _, anchor = target.partition("#")
     title = f"{posixpath.basename(page).removesuffix('.md')}: {anchor.replace('-', ' ')}"
     cells = [", ".join(f"`{name}`" for name in spellings), row.meaning.replace("__", "\\_\\_"),
-             row.problem and f"`{row.problem}`", "yes" if row.healthy else "", alert,
+             row.problem and f"`{row.problem}`", "yes" if "Ends" in row.healthy else "", alert,
              f"[{title}]({target})"]
     return f"| {' | '.join(map(written_page.cell, cells))} |"
 

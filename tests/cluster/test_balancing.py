@@ -119,6 +119,7 @@ def test_a_replica_that_is_being_added_is_no_problem(folder):
             expect(cluster[1].metric(f'moldau_problems{{kind="{kind}"}}') == 0, kind)
         seen = cluster.query("cluster")
         expect(seen["healthy"] and seen["partitions_short_of_replicas"] == 0, seen)
+        expect("1 partition is moving" in cluster.run("cluster").stdout, "the move is hidden")
         findings = json.loads(cluster.run("check", "--json", status=None).stdout)
         expect(not {"under-replicated", "below-min-isr"} & {each["rule"] for each in findings},
                findings)

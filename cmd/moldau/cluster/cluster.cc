@@ -216,6 +216,10 @@ rt::Task<int> show_overview(client::Cluster& cluster, const ClusterCommand& opti
   } else {
     print_overview(*facts);
     if (!balancing.empty()) std::cout << "balancing: " << balancing << "\n";
+    if (const std::size_t copying = facts->partitions().copying; copying > 0) {
+      std::cout << survey::counted(copying, "partition is", "partitions are")
+                << " moving; `moldau cluster moves` shows how much is left\n";
+    }
     print_health(outage, findings);
     print_refused_writes(all);
     print_unchecked(all);

@@ -51,7 +51,7 @@ void print_rack_loss(const survey::RackVerdict& verdict) {
   }
   print_risks(sites_with(verdict, false), verdict.risks);
   if (!verdict.topics_in_one_region.empty()) {
-    std::cout << "Not checked: the loss of the one region that moldau.residency allows for "
+    std::cout << "The verdict on regions leaves out what moldau.residency keeps in one: "
               << survey::some_of(verdict.topics_in_one_region) << "\n";
   }
   if (verdict.unknown_racks) {

@@ -58,6 +58,7 @@ PartitionCounts ClusterFacts::partitions() const {
   for (const client::TopicInfo& topic : topics) {
     for (const client::PartitionInfo& partition : topic.partitions) {
       ++counts.partitions;
+      if (!partition.adding.empty()) ++counts.copying;
       if (partition.leader == base::kNoBroker) {
         ++counts.leaderless;
       } else if (partition.is_under_replicated()) {

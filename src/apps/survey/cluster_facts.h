@@ -45,6 +45,7 @@ struct PartitionCounts {
   std::size_t partitions = 0;
   std::size_t leaderless = 0;
   std::size_t short_of_replicas = 0;  // with a leader, without all replicas in sync
+  std::size_t copying = 0;            // a move is adding a replica
 };
 
 struct ClusterFacts {

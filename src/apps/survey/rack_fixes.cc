@@ -48,7 +48,7 @@ std::string lower_minimum(metadata::Minimum& minimum, const metadata::Minimum& l
 
 RackFixes::RackFixes(metadata::SiteKind kind, const metadata::NodeRacks& racks,
                      const CheckFacts& facts, const MinIsrs& min_isrs)
-    : kind_(kind), loss_(kind, racks), facts_(&facts), min_isrs_(&min_isrs) {
+    : kind_(kind), racks_(&racks), loss_(kind, racks), facts_(&facts), min_isrs_(&min_isrs) {
   serves_rules_ = std::ranges::any_of(facts.cluster.features, [](const auto& feature) {
     return feature.name == metadata::kMoldauVersionFeature &&
            feature.supported_max >= metadata::kRackRulesLevel;
@@ -79,7 +79,8 @@ bool RackFixes::has_partition_in_one_site(const client::TopicInfo& topic) const 
 metadata::SiteRisks RackFixes::at_best(const client::TopicInfo& topic, const Replicas& replicas,
                                        std::size_t factor, const metadata::Minimum& minimum) const {
   const metadata::SiteRisks impossible{"any", "any", "any"};
-  const config::Residency residency(min_isrs_->at(topic.name).residency);
+  const MinIsr& settings = min_isrs_->at(topic.name);
+  const config::Residency residency(settings.residency);
   balance::TopicRules rules{
       .min_replicas = minimum.replicas, .min_racks = minimum.racks, .min_regions = minimum.regions};
   balance::Placement placement;
@@ -102,6 +103,12 @@ metadata::SiteRisks RackFixes::at_best(const client::TopicInfo& topic, const Rep
   if (!grown) return impossible;
   take(*grown);
   take(balance::plan_rebalance(placement).moves);
+  // A fix for regions must not make a rack unsafe, as two replicas in one rack can.
+  const metadata::RackLoss of_racks(metadata::SiteKind::kRack, *racks_);
+  if (of_regions() && of_racks.of_partition(replicas, replicas, settings.minimum()).none() &&
+      !of_racks.of_partition(partition.replicas, partition.replicas, minimum).none()) {
+    return impossible;
+  }
   return loss_.of_partition(partition.replicas, partition.replicas, minimum);
 }
 
@@ -138,7 +145,7 @@ RackFix RackFixes::for_lost_records(const client::TopicInfo& topic,
   metadata::Minimum raised = settings.minimum();
   (of_regions() ? raised.regions : raised.racks) = 2;
   std::string text = precondition_;
-  if (!at_best(topic, replicas, factor, raised).none()) {
+  if (!loss_.of_partition(replicas, replicas, raised).none()) {
     text += fmt::format("let writes wait instead while a {} is away: ", site_word(kind_));
   }
   if (has_own_rule(settings) || !rule_fits_all_) return {text, rule};

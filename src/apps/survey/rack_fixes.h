@@ -53,6 +53,7 @@ class RackFixes {
   [[nodiscard]] std::string more_sites(const MinIsr& settings) const;
 
   metadata::SiteKind kind_;
+  const metadata::NodeRacks* racks_;
   metadata::RackLoss loss_;
   const CheckFacts* facts_;
   const MinIsrs* min_isrs_;

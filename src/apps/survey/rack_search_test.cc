@@ -136,6 +136,15 @@ class World {
   Placement placement_;
 };
 
+// The operator may begin with any of the fixes. One that makes writes wait says so.
+void expect_no_worse(World world, const std::string& fix) {
+  const RackVerdict before = world.verdict();
+  if (fix.contains("let writes wait") || !world.follow(fix)) return;
+  const RackVerdict after = world.verdict();
+  EXPECT_GE(after.can_lose_a_rack, before.can_lose_a_rack) << fix;
+  EXPECT_GE(after.can_lose_a_region, before.can_lose_a_region) << fix;
+}
+
 // Follows the first fix that is a command, again and again, with balancing in between.
 void follow_fixes(World world) {
   const balance::Settings automatic{.automatic = true, .one_round = true};
@@ -143,6 +152,7 @@ void follow_fixes(World world) {
   std::vector<std::string> followed;
   for (;;) {
     const RackVerdict verdict = world.verdict();
+    for (const NodeLossRisk& one : verdict.risks) expect_no_worse(world, one.fix);
     const auto risk = std::ranges::find_if(
         verdict.risks, [&](const NodeLossRisk& one) { return world.follow(one.fix); });
     if (risk == verdict.risks.end() || testing::Test::HasFailure()) return;

@@ -27,7 +27,7 @@ rt::Task<LoopFiles> files_of_loop(broker::ApiContext* shard) {
   LoopFiles files{.awaiting_deletion = shard->log_store().paths_awaiting_deletion()};
   const broker::ImagePtr image = shard->image();
   for (const storage::LogSize& log : sizes) {
-    if (log.is_future || log.bytes == 0) continue;
+    if (log.is_future) continue;
     if (const metadata::Topic* topic = image->topic(log.partition.topic.view())) {
       files.replicas.emplace_back(base::TopicIdPartition{topic->id, log.partition.partition},
                                   log.bytes);

@@ -84,6 +84,7 @@ void add_sizes(const Facts& facts, const base::TopicIdPartition& id,
                balance::PlacedPartition& placed) {
   static const Usage kNoReport;
   if (!placed.adding.empty()) placed.bytes_copied = kReportedBytesMax;
+  std::int64_t unlisted_bytes = 0;
   for (const base::BrokerId broker : placed.replicas) {
     const Usage* report = report_of(facts, broker);
     const Usage& usage = report == nullptr ? kNoReport : *report;
@@ -93,8 +94,11 @@ void add_sizes(const Facts& facts, const base::TopicIdPartition& id,
       placed.bytes_copied = std::min(placed.bytes_copied, listed ? size->second : 0);
     } else {
       placed.bytes = std::max(placed.bytes, listed ? size->second : usage.other_bytes);
+      unlisted_bytes =
+          std::max(unlisted_bytes, usage.all_online ? usage.mean_other_bytes : usage.other_bytes);
     }
   }
+  placed.steady_bytes = std::max(facts.peaks.of(id), unlisted_bytes);
   placed.bytes_copied = std::min(placed.bytes_copied, placed.bytes);
 }
 
@@ -173,6 +177,7 @@ bool reports_usage(const metadata::BrokerRegistration& broker) {
 }
 
 void Facts::observe() {
+  peaks.observe(image, layers, reports);
   // The metadata names a lost directory until the replica is in sync again.
   downtimes.observe_all(image, now, [&](base::BrokerId broker) {
     const Usage* usage = report_of(*this, broker);

@@ -12,6 +12,7 @@
 
 #include "balance/plan.h"
 #include "balancer/downtimes.h"
+#include "balancer/peaks.h"
 #include "balancer/usage.h"
 #include "config/layers.h"
 #include "metadata/image.h"
@@ -19,7 +20,6 @@
 
 namespace moldau::balancer {
 
-using Reports = std::map<base::BrokerId, std::shared_ptr<const Usage>>;
 // The replicas of each partition that is being reassigned.
 using RunningMoves = std::map<base::TopicIdPartition, metadata::Replicas>;
 
@@ -32,9 +32,11 @@ struct Facts {
   // The brokers that have reported since their last reassignment ended.
   std::set<base::BrokerId> current;
   Downtimes downtimes;
+  Peaks peaks;
   base::Instant now;
 
-  // Brings `downtimes` up to date with `image` and `reports`, which must precede a plan.
+  // Brings `downtimes` and `peaks` up to date with `image` and `reports`, which must precede a
+  // plan.
   void observe();
 };
 

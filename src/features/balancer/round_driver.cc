@@ -108,6 +108,7 @@ rt::Task<bool> RoundDriver::run_round() {
               .layers = node_->config().layers,
               .reports = reports_,
               .downtimes = downtimes_,
+              .peaks = std::move(peaks_),
               .now = loop_->now()};
   facts.layers.set_dynamic({}, facts.image.configs(metadata::ResourceType::kBroker, ""));
   for (const auto& [id, report] : reports_) {
@@ -119,6 +120,7 @@ rt::Task<bool> RoundDriver::run_round() {
   });
   if (!in_charge()) co_return false;
   downtimes_ = std::move(facts.downtimes);
+  peaks_ = std::move(facts.peaks);
   running_ = std::move(round.running);
   const std::size_t planned = round.steps.size();
   if (planned > 0) co_await take_steps(&facts.image, &round);

@@ -47,6 +47,7 @@ class RoundDriver {
   rt::StopToken token_;
   base::LeaderEpoch epoch_;
   Downtimes downtimes_;
+  Peaks peaks_;
   std::optional<UsageRequest> request_;
   Reports reports_;
   RunningMoves running_;

@@ -1,5 +1,7 @@
 #include "balancer/round.h"
 
+#include <array>
+
 #include <gtest/gtest.h>
 
 #include "config/balance_settings.h"
@@ -216,6 +218,45 @@ TEST_F(BalancerRound, AStepIsStaleWhenWhatItRestsOnHasChanged) {
   EXPECT_TRUE(stale());
 }
 
+// Each of four partitions is on two neighbouring brokers.
+class BalancerBytes : public BalancerRound {
+ protected:
+  void SetUp() override {
+    BalancerRound::SetUp();
+    facts.layers.file["log.segment.bytes"] = std::to_string(100 << 20);
+    add_topic("t", 4);
+    for (int i = 0; i < 4; ++i) {
+      const std::vector replicas{BrokerId(1 + i), BrokerId(1 + (i + 1) % 4)};
+      apply(wire::PartitionChangeRecord{
+          .partition_id = base::PartitionIndex(i),
+          .topic_id = topic,
+          .isr = replicas,
+          .leader = replicas[0],
+          .replicas = replicas,
+          .directories = {{directory(1 + i), directory(1 + (i + 1) % 4)}}});
+    }
+  }
+  // Returns whether balancing wants to move a replica at these sizes.
+  bool moves_at(const std::array<std::int64_t, 4>& megabytes) {
+    for (int id = 1; id <= 4; ++id) {
+      Usage usage{.directories = {{directory(id), {}}, {directory(id, 1), {}}}};
+      for (int i = 0; const std::int64_t size : megabytes) {
+        usage.largest[{topic, base::PartitionIndex(i++)}] = size << 20;
+      }
+      facts.reports[BrokerId(id)] = std::make_shared<const Usage>(usage);
+    }
+    return !steps_after().empty();
+  }
+};
+
+TEST_F(BalancerBytes, LogsThatFallWithEachSegmentStayAndThoseThatHaveShrunkMove) {
+  EXPECT_FALSE(moves_at({100, 100, 100, 100}));
+  EXPECT_FALSE(moves_at({100, 100, 1, 1}));
+  EXPECT_FALSE(moves_at({1, 90, 90, 1}));
+  EXPECT_FALSE(moves_at({900, 900, 900, 900}));
+  EXPECT_TRUE(moves_at({900, 900, 1, 1}));
+}
+
 TEST_F(BalancerRound, ResidencyBarsTargets) {
   auto fourth = broker(4);
   fourth.rack = "us/4";
@@ -307,7 +348,9 @@ TEST(BalanceUsage, AReportListsTheLargestReplicasAndSurvivesTheWire) {
   Usage::Sizes sizes;
   for (int i = 1; i <= 1500; ++i) sizes.push_back({{base::TopicId(), base::PartitionIndex(i)}, i});
   Usage usage{.request_id = 5, .directories = {{directory(1), {100, 40}}}};
+  usage.all_online = true;
   usage.set_replicas(sizes);
+  EXPECT_GT(usage.other_bytes, usage.mean_other_bytes);
   EXPECT_EQ(usage.largest.size(), 1000U);
   EXPECT_EQ(usage.largest.begin()->second, 501);
   EXPECT_EQ(usage.other_bytes, 501);

@@ -11,9 +11,14 @@ void Usage::set_replicas(Sizes sizes) {
   if (sizes.size() > kReportedReplicasMax) {
     std::ranges::nth_element(sizes, sizes.begin() + kReportedReplicasMax - 1, std::greater(),
                              &Sizes::value_type::second);
+    const auto others = std::ssize(sizes) - static_cast<std::int64_t>(kReportedReplicasMax);
+    for (std::size_t i = kReportedReplicasMax; i < sizes.size(); ++i) {
+      mean_other_bytes += sizes[i].second / others;
+    }
     sizes.resize(kReportedReplicasMax);
     other_bytes = sizes.back().second;
   }
+  std::erase_if(sizes, [](const auto& size) { return size.second == 0; });
   largest.insert(sizes.begin(), sizes.end());
 }
 
@@ -37,7 +42,8 @@ wire::UnknownTags usage_tags(const Usage& usage) {
   }
   wire::UnknownTags tags{wire::usage_body_tag(body)};
   if (usage.all_online)
-    tags.push_back(wire::directories_body_tag({.all_online = *usage.all_online}));
+    tags.push_back(wire::directories_body_tag(
+        {.all_online = *usage.all_online, .mean_other_bytes = usage.mean_other_bytes}));
   return tags;
 }
 
@@ -57,6 +63,7 @@ std::optional<Usage> usage_in(const wire::UnknownTags& tags) {
   }
   if (const auto directories = wire::directories_body_in(tags)) {
     usage.all_online = directories->all_online;
+    usage.mean_other_bytes = clamped(directories->mean_other_bytes);
   }
   return usage;
 }

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -37,15 +38,19 @@ struct Usage {
   std::map<base::DirectoryId, Directory> directories = {};
   // The local size in bytes of the broker's largest replicas, at most kReportedReplicasMax.
   std::map<base::TopicIdPartition, std::int64_t> largest = {};
-  // The size that is assumed for each replica that is not in `largest`.
+  // No replica that is not in `largest` has more bytes than this.
   std::int64_t other_bytes = 0;
   // Whether every directory of log.dirs works. Releases before 0.20.0 do not say.
   std::optional<bool> all_online = std::nullopt;
+  // The mean size of the replicas that are not in `largest`; it comes with `all_online`.
+  std::int64_t mean_other_bytes = 0;
 
   void set_replicas(Sizes sizes);
 
   friend bool operator==(const Usage&, const Usage&) = default;
 };
+
+using Reports = std::map<base::BrokerId, std::shared_ptr<const Usage>>;
 
 [[nodiscard]] wire::UnknownTag balancing_tag(const std::optional<UsageRequest>& request);
 [[nodiscard]] std::optional<UsageRequest> usage_request_in(const wire::UnknownTags& tags);

@@ -97,18 +97,24 @@ TEST(BalanceBytes, ATradeLeavesTheCountsOfEachTopicEven) {
   EXPECT_TRUE(plan_rebalance(placement, kRound).moves.empty()) << "the disk is too small";
 }
 
-TEST(BalanceBytes, RetentionAndAHugePartitionMoveNothing) {
-  for (const std::int64_t huge : {0, 1000}) {
-    Placement placement = striped({"", "", "", ""}, 3, 8, 8);
-    base::Rng rng(1);
-    run_to_rest(&placement, rng);
-    for (int day = 0; day < 100; ++day) {
-      for (PlacedPartition& one : placement.partitions) {
-        one.bytes = rng.between(100 * kSmallestBytes, 200 * kSmallestBytes);
-      }
-      placement.partitions[0].bytes *= 1 + huge;
-      ASSERT_TRUE(plan_rebalance(placement, kRound).moves.empty()) << huge << " " << day;
+TEST(BalanceBytes, ABrokerNearItsLimitTakesASmallReplicaForALargeOne) {
+  Placement placement = with_brokers({"", ""});
+  for (const int size : {38, 38}) place(&placement, "t", {1}, size * kSmallestBytes);
+  for (const int size : {1, 1}) place(&placement, "t", {2}, size * kSmallestBytes);
+  placement.brokers[0].disks = {{100 * kSmallestBytes, 24 * kSmallestBytes}};
+  EXPECT_EQ(plan_rebalance(placement, kRound).moves.size(), 2U);
+}
+
+TEST(BalanceBytes, BesideAHugePartitionTheSmallOnesStay) {
+  Placement placement = striped({"", "", "", ""}, 3, 8, 8);
+  base::Rng rng(1);
+  run_to_rest(&placement, rng);
+  for (int day = 0; day < 100; ++day) {
+    for (PlacedPartition& one : placement.partitions) {
+      one.bytes = rng.between(10 * kSmallestBytes, 200 * kSmallestBytes);
     }
+    placement.partitions[0].bytes = 200'000 * kSmallestBytes;
+    ASSERT_TRUE(plan_rebalance(placement, kRound).moves.empty()) << day;
   }
 }
 

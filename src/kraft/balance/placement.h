@@ -65,7 +65,11 @@ struct PlacedPartition {
   // For each of `replicas`, an index into its broker's disks, or -1 for none. If the list is empty,
   // each replica is on its broker's first disk.
   std::vector<int> disks{};
+  // A size that does not rise and fall with each segment, if one is known.
+  std::optional<std::int64_t> steady_bytes{};
 
+  // Returns the size by which the brokers' bytes are evened out.
+  [[nodiscard]] std::int64_t weight() const { return steady_bytes.value_or(bytes); }
   [[nodiscard]] bool moving() const { return !adding.empty() || !removing.empty(); }
   // Returns the replicas that the partition has once its running reassignment completes.
   [[nodiscard]] BrokerIds target() const;

@@ -210,7 +210,7 @@ void Draft::count(const Part& part, int sign) {
       share->replicas += sign;
       if (seat == part.seats.front()) share->leaders += sign;
     }
-    node.bytes += sign * given.bytes;
+    node.bytes += sign * given.weight();
     const bool copying = holds(given.adding, id(seat));
     if (!copying && holds(given.replicas, id(seat))) continue;
     const std::int64_t bytes =

@@ -51,7 +51,7 @@ struct Node {
   Share total{};
   int incoming = 0;
   int incoming_tiered = 0;
-  std::int64_t bytes = 0;           // of the replicas in `total`
+  std::int64_t bytes = 0;           // the weight of the replicas in `total`
   std::int64_t incoming_bytes = 0;  // what the replicas in `incoming` have yet to copy
   std::vector<OpenDisk> open_disks{};
   std::int64_t leaving_bytes = 0;

@@ -10,13 +10,13 @@
 namespace moldau::balance {
 namespace {
 
-// Sizes rise and fall with retention and compaction. These limits keep that from moving replicas.
+// A smaller gap is not worth a move.
 constexpr std::int64_t kBytesTolerancePercent = 8;
 constexpr std::int64_t kGapBytesMin = 512 << 10;
-// A log has between one and two times its retained bytes, while it keeps at least a segment.
-constexpr std::int64_t kSizeRatioMin = 2;
-// Trades with so small a return go first, because they copy little more than they shift.
-constexpr std::int64_t kCheapSizeRatio = 8;
+// The replica that goes back has at most so many eighths of the other's size. Cheap trades go
+// first, because they copy little more than they shift.
+constexpr std::int64_t kCheapEighths = 1;
+constexpr std::int64_t kCostlyEighths = 6;
 
 class Trader {
  public:
@@ -35,8 +35,8 @@ class Trader {
   }
 
   // True after a trade.
-  bool sweep(std::int64_t size_ratio) {
-    size_ratio_ = size_ratio;
+  bool sweep(std::int64_t eighths) {
+    eighths_ = eighths;
     if (takers_.empty()) return false;
     std::ranges::sort(takers_, {}, [this](Seat seat) { return std::pair(bytes(seat), seat); });
     if (!is_uneven(takers_.back(), takers_.front())) return false;
@@ -73,13 +73,17 @@ class Trader {
       for (const Seat seat : part->seats) held_[seat].push_back(part);
     }
     for (std::vector<Part*>& parts : held_) {
-      std::ranges::sort(parts, {}, [](Part* part) { return std::pair(-part->given->bytes, part); });
+      std::ranges::sort(parts, {},
+                        [](Part* part) { return std::pair(-part->given->weight(), part); });
     }
   }
 
-  [[nodiscard]] bool may_move(const Part& part, Seat from, Seat to) const {
-    return holds(part.seats, from) &&
-           check_replace(draft_, part, from, to, Reason::kReplicas) == Cause::kNone;
+  [[nodiscard]] bool may_move(const Part& part, Seat from, Seat to, Reason goal) const {
+    return holds(part.seats, from) && check_replace(draft_, part, from, to, goal) == Cause::kNone;
+  }
+  // The heavy broker ends with less, so it needs no margin below the limit, as for a rebuild.
+  [[nodiscard]] bool may_return(const Part& part, Seat light, Seat heavy) const {
+    return may_move(part, light, heavy, Reason::kDead);
   }
   [[nodiscard]] static bool keeps_topic_even(const Part& part, Seat from, Seat to) {
     return part.topic->share(from).replicas > part.topic->share(to).replicas;
@@ -88,9 +92,10 @@ class Trader {
   [[nodiscard]] Returns list_returns(Seat light, Seat heavy) const {
     Returns returns;
     for (Part* part : held_[light]) {
-      if (!may_move(*part, light, heavy)) continue;
-      returns.emplace(part->topic, part->given->bytes, part);
-      if (keeps_topic_even(*part, light, heavy)) returns.emplace(nullptr, part->given->bytes, part);
+      if (!may_return(*part, light, heavy)) continue;
+      returns.emplace(part->topic, part->given->weight(), part);
+      if (keeps_topic_even(*part, light, heavy))
+        returns.emplace(nullptr, part->given->weight(), part);
     }
     return returns;
   }
@@ -98,7 +103,7 @@ class Trader {
   // Returns the smallest replica that can go back for `large`, so that at most `most` bytes shift.
   Part* find_return(Returns& returns, const Part& large, Seat heavy, Seat light,
                     std::int64_t most) {
-    const std::int64_t size = large.given->bytes;
+    const std::int64_t size = large.given->weight();
     Part* best = nullptr;
     for (const TopicDraft* topic : std::initializer_list<const TopicDraft*>{large.topic, nullptr}) {
       if (topic == nullptr && !keeps_topic_even(large, heavy, light)) continue;
@@ -106,11 +111,11 @@ class Trader {
       // Earlier trades have outdated some entries.
       for (; next != returns.end() && std::get<0>(*next) == topic; next = returns.erase(next)) {
         Part* small = std::get<Part*>(*next);
-        const std::int64_t back = small->given->bytes;
-        if (back * size_ratio_ >= size || size - back < least_gain_) break;
+        const std::int64_t back = small->given->weight();
+        if (back > size / 8 * eighths_ || size - back < least_gain_) break;
         if (topic == nullptr && !keeps_topic_even(*small, light, heavy)) continue;
-        if (!may_move(*small, light, heavy)) continue;
-        if (best == nullptr || back < best->given->bytes) best = small;
+        if (!may_return(*small, light, heavy)) continue;
+        if (best == nullptr || back < best->given->weight()) best = small;
         break;
       }
     }
@@ -121,13 +126,14 @@ class Trader {
     std::optional<Returns> returns;
     bool traded = false;
     for (Part* large : held_[heavy]) {
-      const std::int64_t size = large->given->bytes;
+      const std::int64_t size = large->given->weight();
       if (!is_uneven(heavy, light) || size <= least_gain_) break;
       // A broker that has reached the mean leaves the rest to others, or bytes would move twice.
       if (traded && (bytes(heavy) <= mean_ || bytes(light) >= mean_)) break;
       // The gap at least halves if it turns around.
       const std::int64_t most = (bytes(heavy) - bytes(light)) / 4 * 3;
-      if (size / kSizeRatioMin > most || !may_move(*large, heavy, light)) continue;
+      if (size - size / 8 * eighths_ > most || !may_move(*large, heavy, light, Reason::kReplicas))
+        continue;
       const bool alone = size <= most && keeps_topic_even(*large, heavy, light) &&
                          draft_.node(heavy).total.replicas > draft_.node(light).total.replicas;
       if (!alone) {
@@ -146,7 +152,7 @@ class Trader {
   const std::vector<Part*>& movable_;
   Seats takers_;
   std::vector<std::vector<Part*>> held_;  // for each broker, largest first
-  std::int64_t size_ratio_ = kSizeRatioMin;
+  std::int64_t eighths_ = kCheapEighths;
   std::int64_t mean_ = 0;
   std::int64_t least_gain_ = 0;
 };
@@ -155,7 +161,7 @@ class Trader {
 
 void even_bytes(Draft& draft, const std::vector<Part*>& movable) {
   Trader trader(draft, movable);
-  while (trader.sweep(kCheapSizeRatio) || trader.sweep(kSizeRatioMin)) {
+  while (trader.sweep(kCheapEighths) || trader.sweep(kCostlyEighths)) {
   }
 }
 

@@ -219,12 +219,12 @@ class Evener {
 void sort_by_usual_size(std::vector<Part*>& parts) {
   if (parts.size() < 2) return;
   double mean = 0;
-  for (const Part* part : parts) mean += static_cast<double>(part->given->bytes);
+  for (const Part* part : parts) mean += static_cast<double>(part->given->weight());
   mean /= static_cast<double>(parts.size());
   std::vector<std::pair<double, Part*>> by_distance;
   by_distance.reserve(parts.size());
   for (Part* part : parts) {
-    by_distance.emplace_back(std::abs(static_cast<double>(part->given->bytes) - mean), part);
+    by_distance.emplace_back(std::abs(static_cast<double>(part->given->weight()) - mean), part);
   }
   std::ranges::sort(by_distance);
   std::ranges::transform(by_distance, parts.begin(), &std::pair<double, Part*>::second);

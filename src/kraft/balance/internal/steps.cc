@@ -129,7 +129,7 @@ Cause check_replace(const Draft& draft, const Part& part, Seat from, Seat to, Re
   Crowd before = draft.crowd(part, part.seats, from, from);
   const Crowd after = draft.crowd(part, part.seats, to, from);
   // Nobody knows the region of an unregistered broker, so any region may replace it.
-  if (goal == Reason::kDead && draft.node(from).rack == 0) before.region = after.region;
+  if (draft.node(from).rack == 0 && draft.is_dead(part, from)) before.region = after.region;
   const bool rackless = draft.node(to).rack == 0;
   if (goal == Reason::kRack && (rackless || after >= before)) return Cause::kNoBroker;
   if (after > before) return Cause::kSpread;
