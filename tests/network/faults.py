@@ -2,7 +2,9 @@
 has ended; trial.py then waits until the cluster is whole, and checks the clients' histories."""
 
 import dataclasses
+import select
 import shutil
+import socket
 import time
 from collections.abc import Callable
 
@@ -219,6 +221,21 @@ def cut_link(trial, cluster, victim):
     victim.machine.drop(f"ip daddr {other}", "output")
     trial.hold()
     victim.machine.reconnect()
+
+
+@guards("cut-off-node")
+@fault()
+def cut_off_node(trial, cluster, victim):
+    """A node loses the controllers, and later all other nodes. Clients reach it throughout."""
+    for ports in f"{CONTROLLER}", f"{{ {BROKER}, {CONTROLLER} }}":
+        with socket.create_connection((victim.machine.address, BROKER)) as client:
+            for side in "sport", "dport":
+                victim.machine.drop(f"ip saddr != {CLIENTS} tcp {side} {ports}")
+            trial.hold()
+            cluster.wait("an idle client is let go",
+                         lambda: select.select([client], [], [], 0)[0], trial.options.limit)
+        victim.machine.reconnect()
+        cluster.wait_until_whole()
 
 
 @guards("stale-name")

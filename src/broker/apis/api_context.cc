@@ -52,10 +52,14 @@ const Authorizer& ApiContext::authorizer() const {
 std::optional<ServedApi> ApiContext::served_api(std::int16_t key, ListenerKind listener) const {
   const Api* api = apis_->find(key, listener);
   if (api == nullptr) return std::nullopt;
+  const bool administers =
+      api->routing == Routing::kController || api->routing == Routing::kNamedNode ||
+      api->routing == Routing::kAllNodes || api->key == wire::ApiKey::kDescribeQuorum;
   return ServedApi{.key = api->key,
                    .min_version = api->min_version,
                    .max_version = api->max_version,
-                   .pipelined = api->pipelined};
+                   .pipelined = api->pipelined,
+                   .administers = administers};
 }
 
 ResponseEstimate ApiContext::estimate_response(const Request& request) {

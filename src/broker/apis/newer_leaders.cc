@@ -15,6 +15,8 @@ constexpr base::Duration kAskPeersInterval = std::chrono::milliseconds(250);
 constexpr std::size_t kPeersAskedMax = 3;
 // The list of all topics can be large.
 constexpr base::Duration kReadPeerTopicsInterval = std::chrono::seconds(2);
+// An election gives the lease back sooner. After a cut, the others have their new leaders by then.
+constexpr base::Duration kUnconfirmedMax = std::chrono::seconds(3);
 
 bool lists_broker(const wire::MetadataResponse& response, base::BrokerId id) {
   return std::ranges::any_of(response.brokers,
@@ -46,6 +48,13 @@ void NewerLeaders::correct(wire::MetadataResponse& response) {
   }
 }
 
+bool NewerLeaders::may_be_replaced() {
+  refresh();
+  const base::Instant now = shard_->loop().now();
+  return std::ranges::any_of(
+      unconfirmed_since_, [now](const auto& each) { return now - each.second >= kUnconfirmedMax; });
+}
+
 void NewerLeaders::forget_if_outdated() {
   const base::Offset offset = shard_->broker().image_offset();
   if (offset == image_offset_) return;
@@ -57,17 +66,28 @@ void NewerLeaders::refresh() {
   forget_if_outdated();
   const BrokerServices& broker = shard_->broker();
   const base::Instant now = shard_->loop().now();
-  if (broker.session_lease().holds(now) || !broker.serving() || now < ask_at_) return;
+  const bool doubts = broker.serving() && !broker.session_lease().holds(now);
+  // After a gap, as when this process was paused, the lease may have been back or be on its way.
+  if (!doubts || now - kUnconfirmedMax > ask_at_) unconfirmed_since_.clear();
+  if (!doubts || now < ask_at_) return;
   ask_at_ = now + kAskPeersInterval;
   const ImagePtr image = shard_->image();
-  const metadata::BrokerRegistration* self = image->broker(shard_->node_id());
-  if (self == nullptr || self->fenced) return;
   std::vector<base::BrokerId> peers;
   for (const auto& [id, peer] : image->brokers()) {
-    if (id != self->id && !peer.fenced) peers.push_back(id);
+    if (id != shard_->node_id() && !peer.fenced) peers.push_back(id);
+  }
+  std::erase_if(unconfirmed_since_,
+                [&](const auto& each) { return std::ranges::count(peers, each.first) == 0; });
+  std::set<base::BrokerId> chosen;
+  // One failed request must not count until that peer's next turn.
+  for (const auto& [peer, since] : unconfirmed_since_) {
+    if (now - since < kUnconfirmedMax) chosen.insert(peer);
   }
   for (std::size_t i = 0; i < std::min(peers.size(), kPeersAskedMax); ++i) {
-    const base::BrokerId peer = peers[next_peer_++ % peers.size()];
+    chosen.insert(peers[next_peer_++ % peers.size()]);
+  }
+  for (const base::BrokerId peer : chosen) {
+    unconfirmed_since_.try_emplace(peer, now);
     if (asking_.insert(peer).second) shard_->replicas().spawn(ask(peer));
   }
 }
@@ -79,7 +99,13 @@ rt::Task<> NewerLeaders::ask(base::BrokerId peer) {
   request.topics.emplace();
   const auto brokers = co_await channels.call<wire::MetadataResponse>(peer, request);
   const base::Instant now = shard_->loop().now();
-  if (brokers && !lists_broker(*brokers, shard_->node_id()) && now >= read_topics_at_) {
+  const ImagePtr image = shard_->image();
+  const metadata::BrokerRegistration* self = image->broker(shard_->node_id());
+  // A broker that knows of its fencing also knows who leads in its place.
+  const bool is_news = self != nullptr && !self->fenced;
+  if (brokers && lists_broker(*brokers, shard_->node_id())) {
+    unconfirmed_since_.erase(peer);
+  } else if (brokers && is_news && now >= read_topics_at_) {
     read_topics_at_ = now + kReadPeerTopicsInterval;
     request.topics.reset();
     const auto topics = co_await channels.call<wire::MetadataResponse>(peer, request);

@@ -2,8 +2,8 @@
 // not reach the active controller or its metadata disk hangs. Its image still names it as leader
 // and coordinator, and a client that asks only this broker would wait until the fault ends.
 //
-// While the broker has no lease, clients' requests make it ask other brokers for their Metadata.
-// No request waits for that. Only a higher leader epoch counts, so a broker that is further behind
+// While the broker has no lease, its clients make it ask other brokers for their Metadata. No
+// request waits for that. Only a higher leader epoch counts, so a broker that is further behind
 // does no harm. The result goes to clients alone: replicas take their roles from the image. One
 // loop.
 #pragma once
@@ -28,6 +28,9 @@ class NewerLeaders {
   [[nodiscard]] base::BrokerId leader_of(const base::TopicIdPartition& id, base::BrokerId in_image);
   // `response` was made from the image in this turn of the loop.
   void correct(wire::MetadataResponse& response);
+  // The broker has no lease, and for some seconds another broker has been silent or has not listed
+  // it. False while only the controllers are away: then no leader changes.
+  [[nodiscard]] bool may_be_replaced();
 
  private:
   void refresh();
@@ -40,6 +43,8 @@ class NewerLeaders {
   std::map<base::TopicIdPartition, wire::MetadataResponse::MetadataResponsePartition> newer_;
   base::Offset image_offset_;
   std::set<base::BrokerId> asking_;
+  // When each peer was first asked, since it last listed this broker.
+  std::map<base::BrokerId, base::Instant> unconfirmed_since_;
   std::size_t next_peer_ = 0;
   base::Instant ask_at_;
   base::Instant read_topics_at_;

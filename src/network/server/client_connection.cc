@@ -43,6 +43,7 @@ ClientConnection::ClientConnection(Processor& processor, const ListenerInfo& lis
       moved_at_(processor.loop().now()),
       progress_at_(moved_at_),
       opened_at_(moved_at_),
+      administered_at_(moved_at_),
       within_budget_at_(moved_at_),
       scope_(processor.loop()) {
   // The node that relays a frame has counted it already. If it waited here too, two nodes that
@@ -137,6 +138,22 @@ void ClientConnection::hand_back() {
   handed_back_ = true;
   scope_.stop();
   if (slots_.empty()) close();
+}
+
+void ClientConnection::let_go(base::Instant now) {
+  if (closing_ || is_link_ || role_.of_cluster || frames_.claims_node()) return;
+  // A write or a join would wait for its whole timeout, because nothing commits here.
+  if (handed_back_) return close();
+  if (std::ranges::any_of(slots_, [](const RequestSlot& slot) { return slot.api.administers; })) {
+    administered_at_ = now;
+  }
+  if (now - administered_at_ < kCutOffStay) return;
+  processor_->peer_log().write(base::LogLevel::kInfo,
+                               "closing the connection from {} on listener {}: this broker has no "
+                               "session with the controller, and others may lead in its place",
+                               {peer().to_string(), listener_->name});
+  processor_->loop().mark("client let go");
+  hand_back();
 }
 
 rt::Task<> ClientConnection::run() {
@@ -306,6 +323,7 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
     while (memory_.holds_back_next_fetch(slots_) && !closing_) co_await changed_.wait();
   }
   if (handed_back_) co_return false;
+  if (api->administers) administered_at_ = arrived;
   RequestSlot& slot = slots_.emplace_back(*api, std::move(frame.share), std::move(request));
   slot.request = {.api_key = api->key,
                   .api_version = version,

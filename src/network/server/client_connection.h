@@ -45,6 +45,9 @@ class Seat;
 inline constexpr base::Duration kStallMax = std::chrono::seconds(2);
 // A frame that went over the loop's budget gets so long while others wait, however it gets on.
 inline constexpr base::Duration kOverBudgetMax = std::chrono::seconds(10);
+// A node that lets its clients go serves each connection for so long. It cannot tell whether it is
+// cut off or the last one left, and then clients still need the leaders that it has.
+inline constexpr base::Duration kCutOffStay = std::chrono::seconds(5);
 
 class ClientConnection {
  public:
@@ -62,6 +65,9 @@ class ClientConnection {
   // Starts no further request, ends those that wait for others, and closes when all responses have
   // left.
   void hand_back();
+  // At each look while the node lets its clients go: hands a client's connection back after its
+  // stay, and closes it at the next look. Nodes and operators keep theirs.
+  void let_go(base::Instant now);
   // The host name from a PROXY header, which counts when TLS tells none. Before run().
   void set_authority(std::string name) { authority_ = std::move(name); }
   // Its TLS handshake began before the node knew what the cluster stores. Before run().
@@ -152,6 +158,7 @@ class ClientConnection {
   std::uint64_t progress_bytes_ = 0;
   base::Instant progress_at_;
   base::Instant opened_at_;
+  base::Instant administered_at_;   // its opening, or the last sign of an operator
   base::Instant within_budget_at_;  // or nobody waited
   rt::Scope scope_;                 // last: its frames use the members above
 };

@@ -67,6 +67,8 @@ struct ServedApi {
   std::int16_t max_version;
   // Later requests of the connection start before this one has its response.
   bool pipelined = false;
+  // Operators send it, and neither producers nor consumers do.
+  bool administers = false;
 
   // All the time until the answer counts as that; a broker's fetch tells it itself.
   [[nodiscard]] bool waits_for_others(ListenerKind listener) const {

@@ -21,6 +21,9 @@ constexpr base::Duration kAcceptRetryDelay = 100ms;
 constexpr base::Duration kLookPause = 1s;
 // Connections of a loop that wait for their admission at a time: most often for microseconds.
 constexpr std::size_t kAdmittingMax = 16;
+// A client that was let go dials this node and another, and asks the first that responds for the
+// leaders. So the other gets this head start. It is below the clients' timeouts for a connection.
+constexpr base::Duration kHeadStartOfOthers = 500ms;
 
 }  // namespace
 
@@ -137,6 +140,9 @@ rt::Task<> Server::run_client(rt::ConnectionPtr connection, std::string authorit
   if (over || admission.refused) {
     connection->close();
   } else {
+    if (processor_->lets_clients_go()) {
+      co_await rt::sleep_for(processor_->loop(), kHeadStartOfOthers, scope_.token());
+    }
     co_await run_connection(std::move(connection), admission, std::move(authority));
   }
   co_await processor_->leave(arrival);
@@ -175,6 +181,7 @@ rt::Task<> Server::watch() {
     // To close one gives back only what it holds itself: frames or answers.
     const bool frames_wait = processor_->frames_contended();
     const bool answers_wait = processor_->answer_budget().contended();
+    const bool lets_go = listener_.kind == ListenerKind::kBroker && processor_->lets_clients_go();
     for (ClientConnection& connection : connections_) {
       const ClientConnection::Look seen = connection.look(now);
       if ((frames_wait && seen.stalls_in_frame) || (answers_wait && seen.stalls_in_answer)) {
@@ -189,6 +196,8 @@ rt::Task<> Server::watch() {
         connection.close();
       } else if (!never && seen.idle > idle_max) {
         connection.close();
+      } else if (lets_go) {
+        connection.let_go(now);
       }
     }
     if (listener_.kind == ListenerKind::kBroker) close_excess(now);

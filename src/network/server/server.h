@@ -1,8 +1,8 @@
 // Server accepts connections of one listener on one loop and keeps them until they end: clients as
 // many as Admissions lets in. It closes what has been idle too long, who was silent for longest
-// when there are more than the limit, and, when memory is short, who holds it without getting on;
-// on stop it closes all and waits for what is in flight. One Server per listener and loop. One
-// loop.
+// when there are more than the limit, and, when memory is short, who holds it without getting on.
+// It lets clients go while the Processor says so. On stop it closes all and waits for what is in
+// flight. One Server per listener and loop. One loop.
 #pragma once
 
 #include <atomic>
