@@ -197,6 +197,7 @@ rt::Task<StartResult<void>> Broker::bring_up() {
   CO_TRY(co_await (config_.is_broker ? start_broker() : security_.settle()));
   serving_.store(true, std::memory_order_release);
   scope_.spawn(watch_disks());
+  if (config_.is_broker) scope_.spawn(shard(0).newer_leaders().watch(scope_.token()));
   if (!config_.tokens.secret.empty()) scope_.spawn(follow_node_tokens(&shard(0), scope_.token()));
   if (config_.is_controller) scope_.spawn(keep_controller_registered());
   // Testcontainers and scripts wait for these lines of Kafka, and then connect.

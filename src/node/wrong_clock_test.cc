@@ -18,7 +18,7 @@ constexpr base::Duration kLeapDecided = 14s;
 
 class WrongClock : public ::testing::Test {
  protected:
-  WrongClock() {
+  explicit WrongClock(TestCluster::Settings more = {}) : cluster_(settings(std::move(more))) {
     cluster_.world.run_for(2s);
     while (!cluster_.broker(active_).controller().active()) ++active_;
     second_ = active_ % 3 + 1;
@@ -111,12 +111,16 @@ class WrongClock : public ::testing::Test {
   }
   bool has_overwritten_value(int id) { return cluster_.bytes(id, "t").contains("overwritten"); }
 
-  TestCluster cluster_{
-      TestCluster::Settings{{"log.cleaner.backoff.ms", "200"},
-                            {"log.retention.check.interval.ms", "100"},
-                            {"offsets.retention.check.interval.ms", "100"},
-                            {"transaction.remove.expired.transaction.cleanup.interval.ms", "100"},
-                            {"moldau.disk.reserve.bytes", "4194304"}}};
+  static TestCluster::Settings settings(TestCluster::Settings more) {
+    more.insert({{"log.cleaner.backoff.ms", "200"},
+                 {"log.retention.check.interval.ms", "100"},
+                 {"offsets.retention.check.interval.ms", "100"},
+                 {"transaction.remove.expired.transaction.cleanup.interval.ms", "100"},
+                 {"moldau.disk.reserve.bytes", "4194304"}});
+    return more;
+  }
+
+  TestCluster cluster_;
   int active_ = 1;
   int second_ = 0;
   int third_ = 0;
@@ -398,7 +402,14 @@ TEST_F(PausedMachines, KeepARecordWithoutAMajorityOfClocks) {
   EXPECT_EQ(start(2), 0);
 }
 
-TEST_F(PausedMachines, KeepARecordThatComesWhileNoControllerResponds) {
+// Without its session, the broker would let the producer go while the record waits.
+class PausedMachinesInALongSession : public WrongClock {
+ protected:
+  PausedMachinesInALongSession()
+      : WrongClock(TestCluster::Settings{{"broker.session.timeout.ms", "60000"}}) {}
+};
+
+TEST_F(PausedMachinesInALongSession, KeepARecordThatComesWhileNoControllerResponds) {
   cluster_.create("t", {second_}, {{"message.timestamp.type", "LogAppendTime"}});
   pass(1s);
   cluster_.isolate(second_);

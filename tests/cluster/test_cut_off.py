@@ -72,14 +72,19 @@ def test_a_site_that_hears_no_other_lets_its_clients_go_and_still_serves(folder)
         fetching = cluster.wait("the follower fetches", lambda: sockets(follower, port_of(leader)))
         clients = [Idle(port) for node in (leader, follower)
                    for port in (port_of(node), second_ports[node.id])]
+        tool = Connection(port_of(leader), client_id="adminclient-1")
         cluster[2].pause()
         cluster[3].pause()
         pool = concurrent.futures.ThreadPoolExecutor()
         write = pool.submit(ask, leader, "Produce", 9, acks=-1, name="spread", timeout_ms=600_000,
                             transactional_id=None, records=batch(b"waits"))
-        asking = Connection(port_of(leader))
-        operator = pool.submit(asking.ask, "CreateTopics", 5, timeout_ms=15_000, name="new")
+        operator = pool.submit(ask, leader, "CreateTopics", 5, timeout_ms=15_000, name="new")
         cluster.wait("the clients are let go", lambda: all(map(Idle.is_closed, clients)), 30)
+        # Otherwise it would come back for the stale leaders, and try no other site.
+        cluster.wait("a client that returns is turned away",
+                     lambda: ask(leader, "Metadata", 12, topics=[]) is None)
+        expect(tool.ask("Metadata", 12, topics=[]), "a tool was turned away")
+        cluster.wait("it is served later", lambda: ask(leader, "Metadata", 12, topics=[]))
         expect(write.result(WAIT_SECONDS_MAX) is None, "the write got a response")
 
         write_and_read(cluster, "local", leader)
@@ -92,8 +97,8 @@ def test_a_site_that_hears_no_other_lets_its_clients_go_and_still_serves(folder)
         cluster[3].resume()
         cluster.wait_for_full_isr("spread", "local")
         cluster.run("produce", "spread", text="again\n", via=leader)
-        with stay(cluster, leader, follower):
-            time.sleep(QUIET_SECONDS)
+        for node in leader, follower:
+            cluster.wait_for_line(node, "keeps its clients again")
 
 
 @contextlib.contextmanager

@@ -62,6 +62,10 @@ std::optional<ServedApi> ApiContext::served_api(std::int16_t key, ListenerKind l
                    .administers = administers};
 }
 
+bool ApiContext::lets_clients_go() const {
+  return broker_->shard(0).newer_leaders().lets_clients_go();
+}
+
 ResponseEstimate ApiContext::estimate_response(const Request& request) {
   const RequestContext& context = request.context;
   const Api* api = apis_->find(static_cast<std::int16_t>(context.api_key), context.listener->kind);

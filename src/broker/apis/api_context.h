@@ -37,7 +37,7 @@ class ApiContext : public Processor {
                                                     ListenerKind listener) const override;
   rt::Task<Answer> serve_request(Request request) override;
   [[nodiscard]] ResponseEstimate estimate_response(const Request& request) override;
-  [[nodiscard]] bool lets_clients_go() override { return newer_leaders_.may_be_replaced(); }
+  [[nodiscard]] bool lets_clients_go() const override;
   // These four are in tunnel_rules.cc.
   [[nodiscard]] bool may_be_node(const RequestContext& asker) const override;
   [[nodiscard]] tunnel::Welcome welcome(const RequestContext& asker,

@@ -2,18 +2,21 @@
 // not reach the active controller or its metadata disk hangs. Its image still names it as leader
 // and coordinator, and a client that asks only this broker would wait until the fault ends.
 //
-// While the broker has no lease, its clients make it ask other brokers for their Metadata. No
-// request waits for that. Only a higher leader epoch counts, so a broker that is further behind
-// does no harm. The result goes to clients alone: replicas take their roles from the image. One
+// While the broker has no lease, it asks other brokers for their Metadata. No request waits for
+// that. Only a higher leader epoch counts, so a broker that is further behind does no harm. The
+// result goes to clients alone: replicas take their roles from the image. Clients ask only after an
+// error, and the other brokers may be out of reach, so the broker also lets its clients go. One
 // loop.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <map>
 #include <set>
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "rt/stop.h"
 #include "rt/task.h"
 #include "wire/metadata_response.h"
 
@@ -28,11 +31,16 @@ class NewerLeaders {
   [[nodiscard]] base::BrokerId leader_of(const base::TopicIdPartition& id, base::BrokerId in_image);
   // `response` was made from the image in this turn of the loop.
   void correct(wire::MetadataResponse& response);
+
+  // Decides lets_clients_go() for the whole node. Loop 0.
+  rt::Task<> watch(rt::StopToken token);
+  // Any loop.
+  [[nodiscard]] bool lets_clients_go() const { return lets_go_.load(std::memory_order_relaxed); }
+
+ private:
   // The broker has no lease, and for some seconds another broker has been silent or has not listed
   // it. False while only the controllers are away: then no leader changes.
   [[nodiscard]] bool may_be_replaced();
-
- private:
   void refresh();
   void forget_if_outdated();
   rt::Task<> ask(base::BrokerId peer);
@@ -48,6 +56,7 @@ class NewerLeaders {
   std::size_t next_peer_ = 0;
   base::Instant ask_at_;
   base::Instant read_topics_at_;
+  std::atomic<bool> lets_go_ = false;
 };
 
 }  // namespace moldau::broker

@@ -27,6 +27,9 @@ class ClientConnection;
 
 // A connection that is handed back has so long to get its responses.
 inline constexpr base::Duration kHandBackTimeMax = std::chrono::seconds(5);
+// A node without metadata keeps a connection for so long. It cannot tell whether it alone is cut
+// off; when all nodes are, because the quorum is down, clients still reach the leaders they have.
+inline constexpr base::Duration kCutOffStay = std::chrono::seconds(5);
 
 // Why a load balancer should not choose this node, as a clause after "the node is"; else empty.
 // Loop 0, while the node serves.

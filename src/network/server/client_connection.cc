@@ -22,6 +22,10 @@ namespace {
 // From the refusal of a login until the connection is closed, unless the client closes it first:
 // kafka-python drops a response that arrives together with the end of the connection.
 constexpr base::Duration kRefusalReadTime = std::chrono::milliseconds(100);
+// While the node lets its clients go: the time for a new connection's first requests, and for an
+// operator's next one.
+constexpr base::Duration kNewcomerStay = std::chrono::seconds(1);
+constexpr base::Duration kOperatorStay = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -43,7 +47,7 @@ ClientConnection::ClientConnection(Processor& processor, const ListenerInfo& lis
       moved_at_(processor.loop().now()),
       progress_at_(moved_at_),
       opened_at_(moved_at_),
-      administered_at_(moved_at_),
+      kept_until_(moved_at_ + kNewcomerStay),
       within_budget_at_(moved_at_),
       scope_(processor.loop()) {
   // The node that relays a frame has counted it already. If it waited here too, two nodes that
@@ -141,19 +145,25 @@ void ClientConnection::hand_back() {
 }
 
 void ClientConnection::let_go(base::Instant now) {
-  if (closing_ || is_link_ || role_.of_cluster || frames_.claims_node()) return;
+  if (closing_ || is_link_ || role_.of_cluster) return;
   // A write or a join would wait for its whole timeout, because nothing commits here.
   if (handed_back_) return close();
-  if (std::ranges::any_of(slots_, [](const RequestSlot& slot) { return slot.api.administers; })) {
-    administered_at_ = now;
-  }
-  if (now - administered_at_ < kCutOffStay) return;
-  processor_->peer_log().write(base::LogLevel::kInfo,
-                               "closing the connection from {} on listener {}: this broker has no "
-                               "session with the controller, and others may lead in its place",
-                               {peer().to_string(), listener_->name});
+  const auto administers = [](const RequestSlot& slot) { return slot.api.administers; };
+  if (now < kept_until_ || std::ranges::any_of(slots_, administers)) return;
   processor_->loop().mark("client let go");
   hand_back();
+}
+
+bool ClientConnection::admits(std::string_view client_id) {
+  if (stream_ != nullptr || listener_->kind != ListenerKind::kBroker) return true;
+  // A link reads for another cluster, and finds its leaders as any client does.
+  if (frames_.claims_node() && !client_id.ends_with("-linker")) {
+    kept_until_ = base::kNever;
+    return true;
+  }
+  // These are our commands and Kafka's tools, which have no other node when the quorum is lost.
+  return !processor_->lets_clients_go() || client_id.starts_with("moldau") ||
+         client_id.starts_with("adminclient");
 }
 
 rt::Task<> ClientConnection::run() {
@@ -305,6 +315,8 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
   request.context.closed = rt::StopToken(closed_);
   const std::optional<ServedApi> api = headers_.read(request, login_.get());
   if (!api) co_return false;
+  if (!std::exchange(has_spoken_, true) && !admits(request.context.client_id)) co_return false;
+  if (api->administers) kept_until_ = std::max(kept_until_, arrived + kOperatorStay);
   using Verdict = LoginSession::Verdict;
   const std::int16_t version = request.context.api_version;
   const Verdict verdict = login_ == nullptr ? Verdict::kServe : login_->judge(api->key, version);
@@ -323,7 +335,6 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
     while (memory_.holds_back_next_fetch(slots_) && !closing_) co_await changed_.wait();
   }
   if (handed_back_) co_return false;
-  if (api->administers) administered_at_ = arrived;
   RequestSlot& slot = slots_.emplace_back(*api, std::move(frame.share), std::move(request));
   slot.request = {.api_key = api->key,
                   .api_version = version,

@@ -15,6 +15,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "base/time.h"
 #include "rt/net.h"
@@ -45,9 +46,6 @@ class Seat;
 inline constexpr base::Duration kStallMax = std::chrono::seconds(2);
 // A frame that went over the loop's budget gets so long while others wait, however it gets on.
 inline constexpr base::Duration kOverBudgetMax = std::chrono::seconds(10);
-// A node that lets its clients go serves each connection for so long. It cannot tell whether it is
-// cut off or the last one left, and then clients still need the leaders that it has.
-inline constexpr base::Duration kCutOffStay = std::chrono::seconds(5);
 
 class ClientConnection {
  public:
@@ -65,8 +63,8 @@ class ClientConnection {
   // Starts no further request, ends those that wait for others, and closes when all responses have
   // left.
   void hand_back();
-  // At each look while the node lets its clients go: hands a client's connection back after its
-  // stay, and closes it at the next look. Nodes and operators keep theirs.
+  // At each look while the node lets its clients go: hands the connection back, and closes it at
+  // the next look. Nodes keep theirs, and so do operators who are at work.
   void let_go(base::Instant now);
   // The host name from a PROXY header, which counts when TLS tells none. Before run().
   void set_authority(std::string name) { authority_ = std::move(name); }
@@ -108,6 +106,8 @@ class ClientConnection {
   [[nodiscard]] RequestContext context() const;
   [[nodiscard]] bool asks_for_link(const base::SharedBytes& frame) const;
   [[nodiscard]] bool is_between_nodes() const;
+  // At the first request. False when the node lets its clients go, and this is one of them.
+  [[nodiscard]] bool admits(std::string_view client_id);
   // Only outdated metadata has let it in.
   [[nodiscard]] bool has_stale_login();
   // That, or its user is deleted or its token revoked and it is no connection between nodes.
@@ -135,6 +135,7 @@ class ClientConnection {
   ConnectionRole role_;
   bool is_link_ = false;
   bool early_ = false;
+  bool has_spoken_ = false;
   AccountWatch account_;
   std::unique_ptr<LoginSession> login_;  // on a listener with SASL
   FrameReader frames_;
@@ -158,7 +159,7 @@ class ClientConnection {
   std::uint64_t progress_bytes_ = 0;
   base::Instant progress_at_;
   base::Instant opened_at_;
-  base::Instant administered_at_;   // its opening, or the last sign of an operator
+  base::Instant kept_until_;        // by let_go()
   base::Instant within_budget_at_;  // or nobody waited
   rt::Scope scope_;                 // last: its frames use the members above
 };

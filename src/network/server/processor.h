@@ -94,9 +94,8 @@ class Processor {
   [[nodiscard]] virtual std::unique_ptr<Session> open_session(ClientConnection& /*connection*/) {
     return nullptr;
   }
-  // Whether clients are better off at another node. Asked for each new connection of a broker's
-  // listener, and every second while there are any.
-  [[nodiscard]] virtual bool lets_clients_go() { return false; }
+  // For some seconds, the clients of a broker's listeners shall try other brokers.
+  [[nodiscard]] virtual bool lets_clients_go() const { return false; }
 
   // The response to who asks for a tunnel; whether it may keep one that it has; and why a stream
   // may not open on it, which is empty when it may.

@@ -21,9 +21,6 @@ constexpr base::Duration kAcceptRetryDelay = 100ms;
 constexpr base::Duration kLookPause = 1s;
 // Connections of a loop that wait for their admission at a time: most often for microseconds.
 constexpr std::size_t kAdmittingMax = 16;
-// A client that was let go dials this node and another, and asks the first that responds for the
-// leaders. So the other gets this head start. It is below the clients' timeouts for a connection.
-constexpr base::Duration kHeadStartOfOthers = 500ms;
 
 }  // namespace
 
@@ -140,9 +137,6 @@ rt::Task<> Server::run_client(rt::ConnectionPtr connection, std::string authorit
   if (over || admission.refused) {
     connection->close();
   } else {
-    if (processor_->lets_clients_go()) {
-      co_await rt::sleep_for(processor_->loop(), kHeadStartOfOthers, scope_.token());
-    }
     co_await run_connection(std::move(connection), admission, std::move(authority));
   }
   co_await processor_->leave(arrival);
