@@ -1,9 +1,12 @@
 """The recipes of docs/operating/one-address.md as written, with local addresses."""
 
+import contextlib
 import os
 import pathlib
 import re
+import select
 import shutil
+import socket
 
 from balancers import ROOT, Process, add_listener, moldau, stream_through
 from harness import Cluster, expect, guards, thorough
@@ -39,7 +42,8 @@ def nginx(folder, port, _, fronts):
     return [home / "usr/sbin/nginx", "-e", "stderr", "-p", folder, "-c", file]
 
 
-def stream_behind(folder, balancer_command):
+@contextlib.contextmanager
+def behind(folder, balancer_command):
     folder = folder.resolve()
     (port,) = ports.free_ports(1)
     address = f"127.0.0.1:{port}"
@@ -53,7 +57,11 @@ def stream_behind(folder, balancer_command):
         balancer.launch(balancer_command(folder, port, cluster, fronts))
         balancer.wait("it lets a client through",
                       lambda: moldau("topic", "list", "-b", address, status=None).returncode == 0)
+        yield cluster, address
 
+
+def stream_behind(folder, balancer_command):
+    with behind(folder, balancer_command) as (cluster, address):
         def restart():
             cluster[1].stop()
             cluster.start(cluster[1])
@@ -69,6 +77,20 @@ def stream_behind(folder, balancer_command):
 @guards("crash")
 def test_the_recipe_for_haproxy(folder):
     stream_behind(folder, haproxy)
+
+
+@guards("lost-machine")
+def test_the_recipe_for_haproxy_ends_the_sessions_of_a_silent_node(folder):
+    with behind(folder, haproxy) as (cluster, address):
+        host, port = address.split(":")
+        clients = [socket.create_connection((host, int(port))) for _ in range(6)]
+
+        def closed():
+            return select.select(clients, [], [], 0)[0]
+
+        # It follows in the quorum, so the others stay ready.
+        next(node for node in cluster if node is not cluster.active_controller()).pause()
+        cluster.wait("its share of the connections ends", lambda: len(closed()) == 2, 30)
 
 
 @thorough

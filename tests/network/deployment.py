@@ -160,13 +160,17 @@ class Deployment(Cluster):
         self.start()
         if self.has_balancer:
             self.routes["proxied"] = BALANCER
-            # The recipe of docs/operating/one-address.md, with names in place of addresses.
-            self.proxies.append(Proxy(folder / "balancer.log", [
-                f"bind {BALANCER}", "balance roundrobin", "option redispatch 1",
-                "option httpchk GET /readyz",
-                f"default-server check port {HTTP} inter 1s fall 2 rise 1",
-                "default-server resolvers names resolve-prefer ipv4 resolve-opts allow-dup-ip",
-                *(f"server node{node.id} {node.name}:{FRONT}" for node in self)]))
+            self.start_balancer()
+
+    def start_balancer(self):
+        # The recipe of docs/operating/one-address.md, with names in place of addresses.
+        self.proxies.append(Proxy(self.folder / "balancer.log", [
+            f"bind {BALANCER}", "balance roundrobin", "option redispatch 1",
+            "option httpchk GET /readyz",
+            f"default-server check port {HTTP} inter 1s fall 2 rise 1",
+            "default-server on-marked-down shutdown-sessions",
+            "default-server resolvers names resolve-prefer ipv4 resolve-opts allow-dup-ip",
+            *(f"server node{node.id} {node.name}:{FRONT}" for node in self)]))
 
     def new_machine(self):
         return self.network.new_machine()
