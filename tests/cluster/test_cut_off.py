@@ -84,6 +84,7 @@ def test_a_site_that_hears_no_other_lets_its_clients_go_and_still_serves(folder)
         cluster.wait("a client that returns is turned away",
                      lambda: ask(leader, "Metadata", 12, topics=[]) is None)
         expect(tool.ask("Metadata", 12, topics=[]), "a tool was turned away")
+        expect(tool.ask("Fetch", 12, topics=[]) is None, "a command stays for stale records")
         cluster.wait("it is served later", lambda: ask(leader, "Metadata", 12, topics=[]))
         expect(write.result(WAIT_SECONDS_MAX) is None, "the write got a response")
 

@@ -154,16 +154,18 @@ void ClientConnection::let_go(base::Instant now) {
   hand_back();
 }
 
-bool ClientConnection::admits(std::string_view client_id) {
-  if (stream_ != nullptr || listener_->kind != ListenerKind::kBroker) return true;
-  // A link reads for another cluster, and finds its leaders as any client does.
-  if (frames_.claims_node() && !client_id.ends_with("-linker")) {
-    kept_until_ = base::kNever;
-    return true;
+bool ClientConnection::admits(const ServedApi& api, std::string_view client_id, base::Instant now) {
+  if (!std::exchange(has_spoken_, true)) {
+    // A link reads for another cluster, and finds its leaders as any client does.
+    const bool of_node = frames_.claims_node() && !client_id.ends_with("-linker");
+    if (of_node || stream_ != nullptr) kept_until_ = base::kNever;
   }
-  // These are our commands and Kafka's tools, which have no other node when the quorum is lost.
-  return !processor_->lets_clients_go() || client_id.starts_with("moldau") ||
-         client_id.starts_with("adminclient");
+  if (api.administers) kept_until_ = std::max(kept_until_, now + kOperatorStay);
+  if (api.administers || role_.of_cluster || kept_until_ == base::kNever) return true;
+  if (!processor_->lets_clients_go()) return true;
+  // Our commands and Kafka's tools have no other node when the quorum is lost.
+  return (client_id.starts_with("moldau") || client_id.starts_with("adminclient")) &&
+         api.key != wire::ApiKey::kProduce && !api.fetches_records();
 }
 
 rt::Task<> ClientConnection::run() {
@@ -314,9 +316,7 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
   request.context.peer_gone = scope_.token();
   request.context.closed = rt::StopToken(closed_);
   const std::optional<ServedApi> api = headers_.read(request, login_.get());
-  if (!api) co_return false;
-  if (!std::exchange(has_spoken_, true) && !admits(request.context.client_id)) co_return false;
-  if (api->administers) kept_until_ = std::max(kept_until_, arrived + kOperatorStay);
+  if (!api || !admits(*api, request.context.client_id, arrived)) co_return false;
   using Verdict = LoginSession::Verdict;
   const std::int16_t version = request.context.api_version;
   const Verdict verdict = login_ == nullptr ? Verdict::kServe : login_->judge(api->key, version);

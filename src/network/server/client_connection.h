@@ -106,8 +106,8 @@ class ClientConnection {
   [[nodiscard]] RequestContext context() const;
   [[nodiscard]] bool asks_for_link(const base::SharedBytes& frame) const;
   [[nodiscard]] bool is_between_nodes() const;
-  // At the first request. False when the node lets its clients go, and this is one of them.
-  [[nodiscard]] bool admits(std::string_view client_id);
+  // False when the node lets its clients go, and this is the request of one.
+  [[nodiscard]] bool admits(const ServedApi& api, std::string_view client_id, base::Instant now);
   // Only outdated metadata has let it in.
   [[nodiscard]] bool has_stale_login();
   // That, or its user is deleted or its token revoked and it is no connection between nodes.
