@@ -120,7 +120,7 @@ class Drill:
         self.add_voter(node)
 
     def rebuild(self, lost):
-        """zones.md, 'Rebuild a destroyed site'."""
+        """zones.md, 'When a site is lost'."""
         new = self.add_nodes(*((",".join(node.roles), node.settings["broker.rack"])
                                for node in lost))
         self.cluster.wait("balancing has rebuilt the replicas", lambda: all(
