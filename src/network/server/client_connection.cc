@@ -22,6 +22,10 @@ namespace {
 // From the refusal of a login until the connection is closed, unless the client closes it first:
 // kafka-python drops a response that arrives together with the end of the connection.
 constexpr base::Duration kRefusalReadTime = std::chrono::milliseconds(100);
+// While the node lets its clients go: the time for a new connection's first requests, and for an
+// operator's next one.
+constexpr base::Duration kNewcomerStay = std::chrono::seconds(1);
+constexpr base::Duration kOperatorStay = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -43,6 +47,7 @@ ClientConnection::ClientConnection(Processor& processor, const ListenerInfo& lis
       moved_at_(processor.loop().now()),
       progress_at_(moved_at_),
       opened_at_(moved_at_),
+      kept_until_(moved_at_ + kNewcomerStay),
       within_budget_at_(moved_at_),
       scope_(processor.loop()) {
   // The node that relays a frame has counted it already. If it waited here too, two nodes that
@@ -137,6 +142,30 @@ void ClientConnection::hand_back() {
   handed_back_ = true;
   scope_.stop();
   if (slots_.empty()) close();
+}
+
+void ClientConnection::let_go(base::Instant now) {
+  if (closing_ || is_link_ || role_.of_cluster) return;
+  // A write or a join would wait for its whole timeout, because nothing commits here.
+  if (handed_back_) return close();
+  const auto administers = [](const RequestSlot& slot) { return slot.api.administers; };
+  if (now < kept_until_ || std::ranges::any_of(slots_, administers)) return;
+  processor_->loop().mark("client let go");
+  hand_back();
+}
+
+bool ClientConnection::admits(const ServedApi& api, std::string_view client_id, base::Instant now) {
+  if (!std::exchange(has_spoken_, true)) {
+    // A link reads for another cluster, and finds its leaders as any client does.
+    const bool of_node = frames_.claims_node() && !client_id.ends_with("-linker");
+    if (of_node || stream_ != nullptr) kept_until_ = base::kNever;
+  }
+  if (api.administers) kept_until_ = std::max(kept_until_, now + kOperatorStay);
+  if (api.administers || role_.of_cluster || kept_until_ == base::kNever) return true;
+  if (!processor_->lets_clients_go()) return true;
+  // Our commands and Kafka's tools have no other node when the quorum is lost.
+  return (client_id.starts_with("moldau") || client_id.starts_with("adminclient")) &&
+         api.key != wire::ApiKey::kProduce && !api.fetches_records();
 }
 
 rt::Task<> ClientConnection::run() {
@@ -287,7 +316,7 @@ rt::Task<bool> ClientConnection::dispatch(Frame frame) {
   request.context.peer_gone = scope_.token();
   request.context.closed = rt::StopToken(closed_);
   const std::optional<ServedApi> api = headers_.read(request, login_.get());
-  if (!api) co_return false;
+  if (!api || !admits(*api, request.context.client_id, arrived)) co_return false;
   using Verdict = LoginSession::Verdict;
   const std::int16_t version = request.context.api_version;
   const Verdict verdict = login_ == nullptr ? Verdict::kServe : login_->judge(api->key, version);

@@ -175,6 +175,7 @@ rt::Task<> Server::watch() {
     // To close one gives back only what it holds itself: frames or answers.
     const bool frames_wait = processor_->frames_contended();
     const bool answers_wait = processor_->answer_budget().contended();
+    const bool lets_go = listener_.kind == ListenerKind::kBroker && processor_->lets_clients_go();
     for (ClientConnection& connection : connections_) {
       const ClientConnection::Look seen = connection.look(now);
       if ((frames_wait && seen.stalls_in_frame) || (answers_wait && seen.stalls_in_answer)) {
@@ -189,6 +190,8 @@ rt::Task<> Server::watch() {
         connection.close();
       } else if (!never && seen.idle > idle_max) {
         connection.close();
+      } else if (lets_go) {
+        connection.let_go(now);
       }
     }
     if (listener_.kind == ListenerKind::kBroker) close_excess(now);
