@@ -210,7 +210,7 @@ def on_other_store(tier, server):
 @tier
 def tier_():
     """tiered storage and restores, in a directory, on MinIO and on SeaweedFS"""
-    yield from python_jobs("tier", store_needs("minio"))
+    yield from python_jobs("tier", [*store_needs("minio"), client("java")])
     yield from on_other_store("tier", "seaweedfs")
 
 

@@ -1,3 +1,5 @@
+import java.io.FileReader;
+import java.io.IOException;
 import java.util.Properties;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.streams.KafkaStreams;
@@ -8,11 +10,12 @@ import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler;
  * Kafka Streams with exactly_once_v2: ExactCounts BOOTSTRAP STATE_FOLDER [PROTOCOL]. It counts the
  * records of "input" by the last digit of their key, and writes each new count to "counts".
  * With PROTOCOL it replaces a thread that fails, and says so. Otherwise it exits.
+ * The system property "settings" may name a file with further settings.
  */
 public final class ExactCounts {
   private ExactCounts() {}
 
-  public static void main(String[] args) {
+  public static void main(String[] args) throws IOException {
     StreamsBuilder builder = new StreamsBuilder();
     builder.<String, String>stream("input")
         .groupBy((key, value) -> key.substring(key.length() - 1))
@@ -30,6 +33,11 @@ public final class ExactCounts {
     settings.put("statestore.cache.max.bytes", 0);
     settings.put("default.key.serde", Serdes.StringSerde.class);
     settings.put("default.value.serde", Serdes.StringSerde.class);
+    if (System.getProperty("settings") != null) {
+      try (FileReader file = new FileReader(System.getProperty("settings"))) {
+        settings.load(file);
+      }
+    }
     KafkaStreams streams = new KafkaStreams(builder.build(), settings);
     streams.setUncaughtExceptionHandler(error -> {
       System.err.print("Exception in thread of Streams: ");

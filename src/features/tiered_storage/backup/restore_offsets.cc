@@ -1,4 +1,5 @@
-// Gives groups their offsets in the restored topics, no higher than the restored ends.
+// Gives groups their offsets in the restored topics, no higher than the restored ends, and names
+// the groups that will skip records.
 #include <algorithm>
 #include <iterator>
 #include <map>
@@ -12,9 +13,11 @@
 #include "backup/cut_plan.h"
 #include "backup/reports.h"
 #include "backup/restore.h"
+#include "backup/tiered.h"
 #include "coord/group_partition.h"
 #include "metadata/reserved_topics.h"
 #include "replication/topic_lookup.h"
+#include "rt/call_all.h"
 #include "wire/tier_groups.h"
 
 namespace moldau::backup {
@@ -24,6 +27,10 @@ namespace {
 // takes when it is decoded, and are passed by no more than a filling.
 constexpr std::size_t kGroupsFilledAtOnce = 200;
 constexpr std::size_t kBytesFilledAtOnce = std::size_t{1} << 20;
+// A longer list continues in another finding, since a finding's text is limited.
+constexpr std::size_t kListedBytesMax = 1'200;
+
+using GroupOffsets = std::map<base::GroupId, std::map<base::TopicPartition, base::Offset>>;
 
 // A group, or a part of a large one.
 struct Filling {
@@ -31,6 +38,61 @@ struct Filling {
   std::size_t bytes = 0;
   wire::ErrorCode error = wire::ErrorCode::kCoordinatorNotAvailable;
 };
+
+void add_offsets(const wire::TierGroups::Group& group, GroupOffsets& offsets) {
+  for (const wire::TierGroups::Topic& topic : group.topics) {
+    for (const wire::TierGroups::Partition& one : topic.partitions) {
+      base::Offset& offset = offsets[group.group_id][{topic.name, one.partition_index}];
+      offset = std::max(offset, one.offset);
+    }
+  }
+}
+
+GroupOffsets offsets_in(const std::vector<Filling>& fillings) {
+  GroupOffsets offsets;
+  for (const Filling& filling : fillings) add_offsets(filling.group, offsets);
+  return offsets;
+}
+
+void add_to_lists(std::vector<std::string>& lists, const base::TopicPartition& id,
+                  std::string_view text) {
+  if (lists.empty() || lists.back().size() >= kListedBytesMax) lists.emplace_back();
+  lists.back() += fmt::format("{}{}-{} {}", lists.back().empty() ? "" : ", ", id.topic.view(),
+                              id.partition.value(), text);
+}
+
+// Offsets go back to a backup or a cut, and the start of a partition does not.
+void tell_skipped(Job& job, GroupOffsets groups, const RestoredTopics& topics) {
+  std::map<base::TopicPartition, base::Offset> starts;
+  for (const auto& [old_id, topic] : topics) {
+    for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
+      const base::Offset start = topic.partitions[i].start_offset;
+      const base::PartitionIndex index(static_cast<std::int32_t>(i));
+      if (start > base::Offset(0)) starts[{topic.name, index}] = start;
+    }
+  }
+  for (auto& [group, offsets] : groups) {
+    // Kafka Streams reads its repartition topics from 0, and may have committed nothing there yet.
+    const std::string prefix = group.value() + "-";
+    for (auto at = starts.lower_bound({base::TopicName(prefix), base::PartitionIndex(0)});
+         at != starts.end() && at->first.topic.view().starts_with(prefix); ++at) {
+      if (at->first.topic.view().ends_with("-repartition")) offsets.try_emplace(at->first, 0);
+    }
+    std::vector<std::string> lists;
+    for (const auto& [id, offset] : offsets) {
+      const auto start = starts.find(id);
+      if (start == starts.end() || offset >= start->second) continue;
+      add_to_lists(lists, id,
+                   fmt::format("offsets {} to {}", offset.value(), start->second.value() - 1));
+    }
+    for (const std::string& list : lists) {
+      job.remark(word::kMissing, "group " + group.value(),
+                 "it will skip records that were trimmed, purged or expired: " + list +
+                     ". Its output and state may lack them, so reset the application and let it "
+                     "process its input again: see `moldau help restore#a-group-skips-records`");
+    }
+  }
+}
 
 // False when nothing is left of the group.
 bool fit_to_topics(Job& job, wire::TierGroups::Group& group, const RestoredTopics& topics) {
@@ -264,30 +326,146 @@ bool commits_only_beside_tier(const OldCluster& old, const RestoredTopics& tiere
          });
 }
 
+// The offsets that this cluster's groups have.
+struct PresentOffsets {
+  rt::Task<> read(Job* job);
+  [[nodiscard]] bool knows(const base::GroupId& group) const {
+    return unread.empty() || !unread.contains(coord::partition_of_group(group, partitions));
+  }
+
+  GroupOffsets groups;
+  std::int32_t partitions = 0;  // of __consumer_offsets
+  std::set<base::PartitionIndex> unread;
+};
+
+rt::Task<> PresentOffsets::read(Job* job) {
+  const broker::ImagePtr first = job->node()->image();
+  const metadata::Topic* topic = first->topic(broker::kOffsetsTopic);
+  if (topic == nullptr) co_return;
+  job->begin_phase("reading the offsets of groups");
+  partitions = static_cast<std::int32_t>(topic->partitions.size());
+  for (const auto& [index, partition] : topic->partitions) unread.insert(index);
+  const base::Instant deadline = job->loop().now() + job->patience();
+  do {
+    const broker::ImagePtr image = job->node()->image();
+    topic = image->topic(broker::kOffsetsTopic);
+    if (topic == nullptr) break;
+    std::vector<base::PartitionIndex> asked;
+    rt::CallAll<wire::ReportTierResponse> calls(job->loop());
+    for (const auto& [index, partition] : topic->partitions) {
+      if (!unread.contains(index)) continue;
+      asked.push_back(index);
+      calls.add(job->loop(), ask_broker(job->node(), partition.leader, {.offsets_of = index}));
+    }
+    const std::vector<wire::ReportTierResponse> responses = co_await calls;
+    for (std::size_t i = 0; i < asked.size(); ++i) {
+      const auto found = message_in<wire::TierGroups>(responses[i].groups);
+      if (responses[i].error_code != wire::ErrorCode::kNone || !found) continue;
+      for (const wire::TierGroups::Group& group : found->groups) add_offsets(group, groups);
+      unread.erase(asked[i]);
+    }
+  } while (!unread.empty() && co_await job->pause(deadline));
+}
+
+// Yields lists of the offsets that rise.
+std::vector<std::string> rises_of(const std::map<base::TopicPartition, base::Offset>& former,
+                                  const std::map<base::TopicPartition, base::Offset>& wanted) {
+  std::vector<std::string> lists;
+  for (const auto& [id, offset] : wanted) {
+    const auto had = former.find(id);
+    if (had != former.end() && had->second >= offset) continue;
+    add_to_lists(lists, id,
+                 fmt::format("from {} to {}",
+                             had == former.end() ? "none" : std::to_string(had->second.value()),
+                             offset.value()));
+  }
+  return lists;
+}
+
+// A job may have its output or its state there.
+bool has_untiered_topic(const broker::BrokerServices& node) {
+  const broker::ImagePtr image = node.image();
+  for (const auto& [name, id] : image->topic_names()) {
+    const config::Values& own = image->configs(metadata::ResourceType::kTopic, name);
+    if (!metadata::is_clusters_own(name) && !metadata::is_internal_topic(name) &&
+        !is_tiered(node.publisher().layers(), name, own)) {
+      return true;
+    }
+  }
+  return false;
+}
+
+// Raises no group whose former offsets are not known. `present` gets the new offsets. Yields the
+// groups that have failed.
+rt::Task<std::map<base::GroupId, wire::ErrorCode>> raise_and_tell(
+    Job* job, std::vector<Filling> fillings, const std::set<base::GroupId>* exact,
+    PresentOffsets* present) {
+  std::map<base::GroupId, wire::ErrorCode> failed;
+  for (const Filling& one : fillings) {
+    if (!present->knows(one.group.group_id)) failed[one.group.group_id] = one.error;
+  }
+  std::erase_if(fillings, [&](const Filling& one) { return failed.contains(one.group.group_id); });
+  const GroupOffsets wanted = offsets_in(fillings);
+  // A command that is interrupted prints no findings, and the next finds the raised offsets.
+  for (const auto& [group, offsets] : wanted) {
+    for (const std::string& list : rises_of(present->groups[group], offsets)) {
+      LOG_INFO(job->loop().log(), "tier", "the take-over raises the group {group}: {text}", group,
+               list);
+    }
+  }
+  failed.merge(co_await fill_all(job, std::move(fillings)));
+  const bool untiered = has_untiered_topic(*job->node());
+  for (const auto& [group, offsets] : wanted) {
+    if (failed.contains(group)) continue;
+    auto& has = present->groups[group];
+    for (const std::string& list : rises_of(has, offsets)) {
+      if (!untiered && !exact->contains(group)) break;
+      job->remark(word::kChanged, "group " + group.value(),
+                  "its offsets were raised: " + list +
+                      (untiered ? ". If its output or state is in a topic that is not tiered, that "
+                                  "topic lacks the work in between: reset the group to the former "
+                                  "offsets, and expect its tiered output to repeat"
+                                : ""));
+    }
+    for (const auto& [id, offset] : offsets) has[id] = std::max(has[id], offset);
+  }
+  co_return failed;
+}
+
 }  // namespace
 
 rt::Task<> restore_offsets(Job* job, const OldCluster* old, const RestoredTopics* topics) {
-  const auto failed = co_await fill_all(job, fillings_of(*job, *old, *topics));
+  std::vector<Filling> fillings = fillings_of(*job, *old, *topics);
+  tell_skipped(*job, offsets_in(fillings), *topics);
+  const auto failed = co_await fill_all(job, std::move(fillings));
   for (const auto& [group, error] : failed) {
     job->alarm(word::kNotRestored, "group " + group.value(), filling_problem(error));
   }
 }
 
 rt::Task<bool> raise_offsets(Job* job, const OldCluster* old, const RestoredTopics* topics,
-                             bool all) {
+                             Raised raised) {
   std::set<base::GroupId> exact;
   for (std::size_t i = 0; old->cut && i < old->cut->groups.size(); ++i) {
     const wire::Cut::Group& group = old->cut->groups[i];
     if (std::ranges::any_of(group.offsets, &wire::Cut::Committed::transactional))
       exact.insert(group.group_id);
   }
-  std::vector<Filling> fillings = fillings_of(*job, *old, *topics);
+  std::vector<Filling> fillings;
+  if (raised != Raised::kNoGroup) fillings = fillings_of(*job, *old, *topics);
   // A job whose output is as old as the disks has to do its later work again.
   const bool jobs_stay = commits_only_beside_tier(*old, *topics);
   std::erase_if(fillings, [&](const Filling& one) {
-    return exact.contains(one.group.group_id) ? jobs_stay : !all;
+    return exact.contains(one.group.group_id) ? jobs_stay : raised != Raised::kAllGroups;
   });
-  const auto failed = co_await fill_all(job, std::move(fillings));
+  PresentOffsets present;
+  co_await present.read(job);
+  const auto failed = co_await raise_and_tell(job, std::move(fillings), &exact, &present);
+  tell_skipped(*job, std::move(present.groups), *topics);
+  for (const base::PartitionIndex index : present.unread) {
+    job->remark(word::kNote, fmt::format("the groups of __consumer_offsets-{}", index.value()),
+                "their coordinator did not respond, so it is not known whether they skip records");
+  }
   for (const auto& [group, error] : failed) {
     if (exact.contains(group)) {
       job->alarm(word::kNotRestored, "group " + group.value(),

@@ -52,15 +52,24 @@ rt::Task<> Arrival::check_nth(std::size_t index) {
     if (error.kind != objects::Error::Kind::kRefused) outcome = std::unexpected(error.message);
     co_return;
   }
-  if (manifest.state != tier::State::kLive) co_return;
   const PartitionReport& leader = reports[id];
+  RestoredTopic& topic = topics.at(id.topic_id);
+  const auto place = static_cast<std::size_t>(id.partition.value());
+  if (manifest.state != tier::State::kLive) {
+    // The original has deleted the objects, so the log will start at its first local record.
+    const bool deleted = manifest.state != tier::State::kTakenOver;
+    topic.partitions.at(place).start_offset =
+        deleted ? leader.local_start_offset : leader.start_offset;
+    co_return;
+  }
   // A log that has taken no batch of its own goes on to the cut when the new era begins.
   const bool parted =
       leader.local_start_offset >= base::Offset(0) && leader.copied_offset < leader.end_offset;
   const base::Offset end = std::max(leader.copied_offset, parted ? base::Offset(0) : *at_cut);
-  RestoredTopic& topic = topics.at(id.topic_id);
-  const auto place = static_cast<std::size_t>(id.partition.value());
-  topic.partitions.at(place) = {.end_offset = end,
+  const base::Offset start =
+      std::max(leader.start_offset, parted ? base::Offset(0) : manifest.start);
+  topic.partitions.at(place) = {.start_offset = start,
+                                .end_offset = end,
                                 .uncut_end = end < manifest.end ? manifest.end : base::kNoOffset};
   lacks_records = lacks_records || end < std::min(listed_end(*way, id), manifest.end);
   if (end < needs[id]) {
@@ -82,19 +91,14 @@ rt::Task<> Arrival::check_nth(std::size_t index) {
 void tell_later_topics(Job& job, const WayBack& way, const Rules& inherited) {
   const broker::ImagePtr image = job.node()->image();
   for (const auto& topic : way.old.backup.topics) {
-    if (!topic.tiered) continue;
-    const metadata::Topic* here = image->topic(topic.topic_id);
-    if (here == nullptr && !inherited.topics.contains(topic.topic_id)) {
-      job.remark(word::kNotRestored, "topic " + topic.name.value(),
-                 fmt::format("it is newer than these disks. `moldau tier restore --from {} --life "
-                             "{} --topic {}` brings it back",
-                             job.node()->cluster_id(), way.life, topic.name.view()));
-    } else if (here != nullptr && std::cmp_less(here->partitions.size(), topic.partitions)) {
-      job.remark(word::kNotRestored, "topic " + topic.name.value(),
-                 fmt::format("the original had {} partitions, so transactions in the added ones "
-                             "can be torn. A restore into another cluster has their records",
-                             topic.partitions));
+    if (!topic.tiered || image->topic(topic.topic_id) != nullptr ||
+        inherited.topics.contains(topic.topic_id)) {
+      continue;
     }
+    job.remark(word::kNotRestored, "topic " + topic.name.value(),
+               fmt::format("it is newer than these disks. `moldau tier restore --from {} --life "
+                           "{} --topic {}` brings it back",
+                           job.node()->cluster_id(), way.life, topic.name.view()));
   }
 }
 
@@ -162,10 +166,11 @@ rt::Task<Outcome<bool>> end_way_back(Job* job, const WayBack* way, const Rules* 
   const config::Era original = era_in(old.backup).value_or(disks);
   const bool same_era = disks.is_copy || disks.id.is_zero() || disks.id == original.id;
   const bool backup_is_older = same_era && original.step < disks.step - (disks.is_copy ? 1 : 0);
-  if (backup_is_older || arrival.lacks_commits) co_return true;
   // The consumers of another owner may have been those of a staging cluster.
   const bool all = same_era && !was_held(old.backup) && !arrival.lacks_records;
-  co_return co_await raise_offsets(job, &old, &arrival.topics, all);
+  Raised raised = all ? Raised::kAllGroups : Raised::kTransactionalGroups;
+  if (backup_is_older || arrival.lacks_commits) raised = Raised::kNoGroup;
+  co_return co_await raise_offsets(job, &old, &arrival.topics, raised);
 }
 
 }  // namespace moldau::backup
