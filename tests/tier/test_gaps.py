@@ -61,6 +61,8 @@ def test_first_uploads_come_back_to_disks_from_before_the_tier(folder):
         store_each(site, "a")
         go_back(site, older)
         manifest.write_bytes(empty)
+        site.tier("sync", "--take-over", status=1)
+        site.run("config", "set", "topic", "t", "remote.storage.enable=true")
         site.take_over()
         expect(rescued(site, site) == [["a"]], "the record")
 

@@ -39,7 +39,7 @@ def test_a_topic_that_the_controller_refuses_is_not_taken_over(folder):
         for topic in ("first", "second"):
             old.tiered(topic, 2)
         old.tier("sync")
-        result = new.restore(old, "--take-over", status=1)
+        result = new.restore(old, "--take-over", "--force", status=1)
         taken = [each["subject"] for each in old.tier("check", status=1)["findings"]
                  if not each["safe"]]
         expect(set(taken) == {"first-0", "first-1"} and new.topics() == {"first"}, taken)

@@ -184,7 +184,7 @@ def test_a_later_run_gets_or_names_what_the_store_has_got_since(folder):
         with moved_away(segment):
             segment.symlink_to(segment.name)  # It cannot be read, and is not known to be lost.
             expect(found(new.restore(old, status=1), "not-restored", "halfway"), "it lacks one")
-        taken = new.restore(old, "--topic", "done", "--take-over", status=1)
+        taken = new.restore(old, "--topic", "done", "--take-over", "--force", status=1)
         expect("not taken over" in found(taken, "not-restored", "done")[0], taken)
         for topic in ("done", "halfway"):
             old.write(topic, ["second"], "-p", 0)
@@ -347,7 +347,7 @@ def test_a_take_over_copies_nothing_and_fences_the_old_cluster(folder):
         old.write("orders", NUMBERS, "-p", 2)
         old.run("group", "reset", "g", "-t", "orders", "--to", "end", "--execute")
         old.tier("sync")
-        result = new.restore(old, "--take-over")
+        result = new.restore(old, "--take-over", "--force")
         expect(len(found(result, "changed", "orders")) == 2, result)
         expect(new.objects("*.log") == [] and new.read("orders") == NUMBERS, "nothing is copied")
         expect(committed(new, "g")["orders", 2] == 100, "the offsets")
@@ -355,13 +355,13 @@ def test_a_take_over_copies_nothing_and_fences_the_old_cluster(folder):
         expect(new.id in str(old.tier("sync", "--timeout", 2, status=1)), "also without a write")
         old.write("orders", ["zombie"], "-p", 2)
         expect(new.id in str(old.tier("sync", "--timeout", 2, status=1)), "the old one is fenced")
-        refused = late.restore(old, "--take-over", status=1)
+        refused = late.restore(old, "--take-over", "--force", status=1)
         expect(new.id in found(refused, "not-restored", "orders")[0], refused)
         new.tier("check")
         new.run("topic", "delete", "orders")
         new.wait("the old objects are deleted", lambda: not any(path.exists() for path in taken))
-        expect(found(new.restore(old, "--take-over", status=1), "not-restored", "orders"),
-               "deleted objects are not restored")
+        expect(found(new.restore(old, "--take-over", "--force", status=1), "not-restored",
+                     "orders"), "deleted objects are not restored")
 
 
 @guards("restore")

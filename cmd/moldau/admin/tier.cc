@@ -30,6 +30,7 @@ struct TierOptions {
   std::string from;
   std::int32_t life = -1;
   bool take_over = false;
+  bool force = false;
   bool latest = false;
   bool execute = false;
   std::int32_t partition = 0;
@@ -268,6 +269,7 @@ rt::Task<int> run_tier(client::Cluster* cluster, const TierOptions* options,
   request.from = options->from;
   request.life = options->life;
   request.take_over = options->take_over;
+  request.force = options->force;
   request.latest = options->latest;
   request.execute = options->execute;
   request.partition = base::PartitionIndex(options->partition);
@@ -316,10 +318,15 @@ void add_tier_restore(CLI::App& tier, Action& action) {
   CLI::Option* from =
       command->add_option("--from", options->from, "The other cluster; without it they are listed")
           ->type_name("CLUSTER-ID");
+  CLI::Option* take_over =
+      command
+          ->add_flag("--take-over", options->take_over,
+                     "Copy nothing: the objects become this cluster's, unless the other still runs")
+          ->needs(from);
   command
-      ->add_flag("--take-over", options->take_over,
-                 "Copy nothing: the objects become this cluster's, and the other stops copying")
-      ->needs(from);
+      ->add_flag("--force", options->force,
+                 "Do not ask whether the other runs; if it does, it stops uploading for good")
+      ->needs(take_over);
   command
       ->add_flag("--latest", options->latest,
                  "End at no cut: keep every record, although transactions can be torn")

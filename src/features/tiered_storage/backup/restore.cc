@@ -7,6 +7,7 @@
 #include "backup/backup_file.h"
 #include "backup/check_debts.h"
 #include "backup/restore_orphans.h"
+#include "backup/take_over.h"
 #include "backup/tiered.h"
 #include "base/result.h"
 
@@ -86,6 +87,7 @@ rt::Task<Outcome<void>> restore_cluster(Job* job, BackupWriter* writer) {
     if (std::ranges::any_of(old->topics, has_name)) continue;
     job->alarm(word::kNotRestored, "topic " + name.value(), "the store has no such topic to give");
   }
+  if (request.take_over && !request.force) CO_TRY(co_await check_owner_is_gone(job, old));
   if (job->stopped()) co_return Outcome<void>();
   job->audit("began to restore cluster " + request.from +
              (request.take_over ? ", taking over its objects" : ", copying its objects"));

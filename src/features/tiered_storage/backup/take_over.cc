@@ -1,5 +1,7 @@
 #include "backup/take_over.h"
 
+#include <algorithm>
+#include <map>
 #include <set>
 
 #include <fmt/core.h>
@@ -8,17 +10,97 @@
 #include "backup/backup_file.h"
 #include "backup/older_rules.h"
 #include "backup/tiered.h"
+#include "base/number_text.h"
 #include "base/result.h"
+#include "config/link_settings.h"
+#include "metadata/deletion_debts.h"
 #include "metadata/era_of.h"
+#include "metadata/kafka_tier.h"
 #include "tier/names.h"
 #include "tier_host/era_chain.h"
+#include "tier_host/era_keeper.h"
+#include "tiering/debts.h"
 
 namespace moldau::backup {
 namespace {
 
-// The disks may be from before the original raised a retention, or took somebody's right.
+// A cluster that runs reads its owner record at least three times in so long.
+constexpr base::Duration kOwnerResponseWait = 3 * broker::kEraLookTime;
+constexpr base::Duration kOwnerResponseLook = std::chrono::milliseconds(500);
+
+// Finds how many partitions of this cluster's topics the original had in the store. Its last backup
+// can lack a change that the manifests have, and a partition without records may have no manifest.
+struct StoredPartitions {
+  rt::Task<Outcome<void>> find(const wire::TierBackup* backup);
+  rt::Task<> read_nth(std::size_t index);
+  rt::Task<Outcome<void>> read(const metadata::Topic* topic);
+  [[nodiscard]] std::int64_t switches_of(const base::TopicId& topic) const {
+    return metadata::tier_switches(*image, topic).value_or(0);
+  }
+
+  Job* job = nullptr;
+  broker::ImagePtr image;
+  std::vector<const metadata::Topic*> with_folder;
+  // It lacks the topics whose tier this cluster has turned off since.
+  std::map<base::TopicId, std::int64_t> counts;
+  Outcome<void> outcome;
+};
+
+rt::Task<Outcome<void>> StoredPartitions::find(const wire::TierBackup* backup) {
+  std::map<base::TopicId, std::int64_t> switches = tier_switches_in(*backup);
+  for (const auto& topic : backup->topics) {
+    if (topic.tiered && switches[topic.topic_id] >= switches_of(topic.topic_id)) {
+      counts[topic.topic_id] = topic.partitions;
+    }
+  }
+  const objects::Page all =
+      CO_TRY(co_await job->list(tier::cluster_prefix(job->node()->cluster_id())));
+  for (const std::string& folder : all.folders) {
+    const base::TopicId id(base::Uuid::parse(folder_name(folder)).value_or(base::Uuid()));
+    if (const metadata::Topic* topic = image->topic(id)) with_folder.push_back(topic);
+  }
+  job->begin_phase("comparing the topics with the store", with_folder.size());
+  co_await for_each_index(job, with_folder.size(), kStoreCallsAtOnce, this,
+                          &StoredPartitions::read_nth);
+  co_return outcome;
+}
+
+rt::Task<> StoredPartitions::read_nth(std::size_t index) {
+  if (!outcome) co_return;
+  if (auto done = co_await read(with_folder[index]); !done) outcome = std::move(done);
+  job->step();
+}
+
+rt::Task<Outcome<void>> StoredPartitions::read(const metadata::Topic* topic) {
+  const std::string& cluster_id = job->node()->cluster_id();
+  const bool tiered = is_tiered(job->node()->publisher().layers(), topic->name.view(),
+                                image->configs(metadata::ResourceType::kTopic, topic->name.view()));
+  const std::int64_t known = tiered ? static_cast<std::int64_t>(topic->partitions.size()) : 0;
+  const objects::Page all = CO_TRY(co_await job->list(tier::topic_prefix(cluster_id, topic->id)));
+  for (const std::string& folder : all.folders) {
+    const std::int64_t index = base::parse_integer(folder_name(folder)).value_or(-1);
+    if (index < known || index >= INT32_MAX) continue;
+    const auto stored = co_await job->load(
+        cluster_id, {topic->id, base::PartitionIndex(static_cast<std::int32_t>(index))});
+    // A damaged manifest must not bar the take-over of all other partitions.
+    if (!stored && stored.error().kind != objects::Error::Kind::kRefused) {
+      co_return std::unexpected(stored.error().message);
+    }
+    if (!stored || !stored->version || stored->manifest.state != tier::State::kLive ||
+        tiering::is_of_removed_tier(stored->manifest, switches_of(topic->id))) {
+      continue;
+    }
+    std::int64_t& count = counts[topic->id];
+    count = std::max({count, index + 1, std::int64_t{stored->manifest.partitions}});
+  }
+  co_return Outcome<void>();
+}
+
+// The disks may be from before the original raised a retention, took somebody's right, tiered a
+// topic or added partitions.
 struct RuleCheck {
   rt::Task<Outcome<void>> run();
+  void tell_lacking(const metadata::Topic& topic, bool tiered, std::int64_t stored);
   rt::Task<> check_nth(std::size_t index);
   void tell(const metadata::Topic& topic, std::string_view why, const std::set<std::string>& steps);
 
@@ -41,11 +123,20 @@ rt::Task<Outcome<void>> RuleCheck::run() {
         "topics go on with the records that it has added; the brokers' logs have their offsets");
   }
   image = job->node()->image();
+  StoredPartitions stored{.job = job, .image = image};
+  const std::shared_ptr<const WayBack> way = rules->way_back();
+  if (takes_over) CO_TRY(co_await stored.find(&way->old.backup));
   std::vector<base::TopicId> topics;
+  std::set<base::TopicId> untiered;
   for (const auto& [name, id] : image->topic_names()) {
     const config::Values& own = image->configs(metadata::ResourceType::kTopic, name);
-    if (!is_tiered(job->node()->publisher().layers(), name, own)) continue;
-    topics.push_back(id);
+    if (is_tiered(job->node()->publisher().layers(), name, own)) {
+      topics.push_back(id);
+    } else if (stored.counts.contains(id)) {
+      untiered.insert(id);
+    } else {
+      continue;
+    }
     for (const auto& [index, partition] : image->topic(id)->partitions) {
       partitions.push_back({.topic_id = id, .partition = index});
     }
@@ -54,7 +145,36 @@ rt::Task<Outcome<void>> RuleCheck::run() {
   job->begin_phase("comparing the rules with the original's", partitions.size());
   co_await for_each_index(job, partitions.size(), kStoreCallsAtOnce, this, &RuleCheck::check_nth);
   if (job->stopped()) co_return std::unexpected("the job was stopped");
+  // These come last, so that the rules are in force when the store's records arrive.
+  for (const auto& [name, id] : image->topic_names()) {
+    const auto count = stored.counts.find(id);
+    if (count == stored.counts.end()) continue;
+    tell_lacking(*image->topic(id), !untiered.contains(id), count->second);
+  }
   co_return outcome;
+}
+
+// Only before the take-over does such a partition continue with the store's records.
+void RuleCheck::tell_lacking(const metadata::Topic& topic, bool tiered, std::int64_t stored) {
+  const std::string& name = topic.name.value();
+  if (!tiered) {
+    tell(topic,
+         "the store was not taken over, because the original has tiered the topic, whose records "
+         "in the store would be left out",
+         {fmt::format("run `moldau config set topic {} {}=true`", name,
+                      metadata::kRemoteStorageKey)});
+  }
+  if (std::cmp_less_equal(stored, topic.partitions.size())) return;
+  const bool mirror = config::is_copying(
+      config::topic_link_of(image->configs(metadata::ResourceType::kTopic, name)).state);
+  const std::string step =
+      fmt::format("{}run `moldau topic alter {} --partitions {}`",
+                  mirror ? "let its link add them, or promote the topic and " : "", name, stored);
+  told.insert(step);
+  job->alarm(word::kStore, "topic " + name,
+             "the store was not taken over, because the original has added partitions, whose "
+             "offsets would be given out again. Keep producers away, and first " +
+                 step);
 }
 
 rt::Task<> RuleCheck::check_nth(std::size_t index) {
@@ -113,7 +233,71 @@ rt::Task<Outcome<void>> drop_notes_of_own_topics(Job* job) {
   co_return Outcome<void>();
 }
 
+// The owner records of the cluster that is restored. Other clusters may have had its id, and this
+// one may be its successor.
+rt::Task<Outcome<std::vector<base::Uuid>>> chains_of(Job* job, const OldCluster* old) {
+  const std::optional<config::Era> era = era_in(old->backup);
+  const std::optional<config::Era> own = metadata::era_of(*job->node()->image());
+  const objects::Page all = CO_TRY(co_await job->list(tier::eras_prefix(job->request().from)));
+  std::vector<base::Uuid> chains;
+  for (const objects::Entry& entry : all.entries) {
+    const auto chain = base::Uuid::parse(entry.key.substr(entry.key.rfind('/') + 1));
+    if (chain && (!era || *chain == era->chain) && (!own || *chain != own->chain)) {
+      chains.push_back(*chain);
+    }
+  }
+  co_return chains;
+}
+
+// Yields whether the owner has taken a step since it was asked for one.
+rt::Task<objects::Result<bool>> owner_responds(Job* job, base::Uuid chain) {
+  const std::string& from = job->request().from;
+  const broker::EraChain eras(*job->node(), job->limit());
+  std::optional<config::Era> first;
+  base::Instant deadline = base::kNever;
+  for (bool is_last = false; !job->stopped();) {
+    const broker::EraChain::Sides sides{
+        .stored = CO_TRY(co_await tiering::read_era(job->store(), from, chain, job->limit()))};
+    if (!sides.stored) break;
+    if (first && sides.stored->era != *first) co_return true;
+    if (is_last) break;
+    const auto asked = co_await eras.ask_for_step(sides, from);
+    if (!asked && asked.error().kind != objects::Error::Kind::kConditionFailed) {
+      co_return std::unexpected(asked.error());
+    }
+    if (!first) deadline = job->loop().now() + kOwnerResponseWait;
+    first = sides.stored->era;
+    is_last = !co_await job->pause(deadline, kOwnerResponseLook);
+  }
+  co_return false;
+}
+
 }  // namespace
+
+rt::Task<Outcome<void>> check_owner_is_gone(Job* job, const OldCluster* old) {
+  const auto has_objects = [](const StoredTopic& one) { return one.topic.tiered; };
+  if (std::ranges::none_of(old->topics, has_objects)) co_return Outcome<void>();
+  const std::string& from = job->request().from;
+  job->begin_phase("asking whether the old cluster still runs");
+  const std::vector<base::Uuid> chains = CO_TRY(co_await chains_of(job, old));
+  for (const base::Uuid& chain : chains) {
+    const auto responds = co_await owner_responds(job, chain);
+    if (!responds) {
+      co_return std::unexpected(fmt::format(
+          "nothing was restored, because cluster {} could not be asked whether it still runs: {}. "
+          "Run the command again, with --force if you know that the cluster is gone",
+          from, responds.error().message));
+    }
+    if (!*responds) continue;
+    co_return std::unexpected(fmt::format(
+        "cluster {} still runs, so nothing was restored: a take-over would end its uploads for "
+        "good. For a drill, leave out --take-over. For a planned move, stop its clients, run "
+        "`moldau tier sync` there, stop its nodes, and run this command again. --force takes the "
+        "objects from a running cluster",
+        from));
+  }
+  co_return Outcome<void>();
+}
 
 rt::Task<> await_store_ownership(Job* job) {
   tiering::Tier& tier = tier_of(*job->node());

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "backup/job.h"
+#include "backup/old_cluster.h"
 
 namespace moldau::backup {
 
@@ -12,6 +13,9 @@ namespace moldau::backup {
 rt::Task<> await_store_ownership(Job* job);
 // Makes a cluster on copied disks the store's owner. A cluster that already owns it stays as it is.
 rt::Task<Outcome<void>> take_over_store(Job* job, OlderRules* rules);
+// Fails if the cluster whose objects a restore is to take over still runs, or cannot be asked. It
+// waits some seconds for that cluster's response.
+rt::Task<Outcome<void>> check_owner_is_gone(Job* job, const OldCluster* old);
 // In a cluster that was started from copied disks, adds a finding for each action of the operator
 // that a topic waits for (see OlderRules::Steps).
 rt::Task<> report_waiting_topics(Job* job, OlderRules* rules);

@@ -169,12 +169,12 @@ rt::Task<EraChain::Done> EraChain::step_beyond(ImagePtr image) const {
   co_return co_await step_beyond(metadata::era_of(*image).value_or(config::Era()).step);
 }
 
-rt::Task<EraChain::Done> EraChain::ask_for_step(Sides sides) const {
+rt::Task<EraChain::Done> EraChain::ask_for_step(Sides sides, std::string cluster_id) const {
   if (!sides.stored || sides.step_is_wanted()) co_return Done();
   auto& [era, mark, version] = *sides.stored;
   if (mark.topics.size() >= tier::kOwnerTopicsMax) mark.topics.pop_back();
   mark.topics.emplace_back(tier::kStepWanted);
-  CO_TRY(co_await store().put_if(tier::eras_prefix(broker_->cluster_id()) + era.chain.to_string(),
+  CO_TRY(co_await store().put_if(tier::eras_prefix(cluster_id) + era.chain.to_string(),
                                  tier::encode(mark), version, limit_));
   co_return Done();
 }

@@ -46,8 +46,8 @@ class EraChain {
   [[nodiscard]] rt::Task<Done> step_beyond(ImagePtr image) const;
   // Asks the cluster that owns the store to show that it still runs, by adding a request to the
   // owner record. A running owner responds by raising its era's step. The request does not change
-  // the era in the record.
-  [[nodiscard]] rt::Task<Done> ask_for_step(Sides sides) const;
+  // the era in the record. `cluster_id` is the id of the cluster whose folder has the record.
+  [[nodiscard]] rt::Task<Done> ask_for_step(Sides sides, std::string cluster_id) const;
   // Begins a new era, whose leader epochs lie above those of both the metadata and the store. At
   // least one of the two must have an era. With `as_copy`, the cluster may only read the store in
   // that era. It writes only the metadata.

@@ -156,7 +156,9 @@ rt::Task<tiering::StoreOwnership> EraKeeper::judge_move(rt::StopToken token) {
   if (takes_steps_ && (has_peers || asks) && started_ &&
       broker_->loop0().now() < *started_ + kLooksForAnswer * look) {
     // The next look tries again.
-    if (asks && !doubt_is(metadata::kNoDoubt)) std::ignore = co_await eras.ask_for_step(sides_);
+    if (asks && !doubt_is(metadata::kNoDoubt)) {
+      std::ignore = co_await eras.ask_for_step(sides_, broker_->cluster_id());
+    }
     co_return tiering::StoreOwnership{
         .barred =
             "this broker has a new disk, address or path, and waits some seconds for a sign of the "
@@ -206,7 +208,7 @@ rt::Task<bool> EraKeeper::compare(rt::StopToken token) {
                  std::min(kLooksForAnswer * std::min(look_interval_, kEraLookTime),
                           kWaitAfterCrashMax)) {
     // The next look tries again.
-    std::ignore = co_await eras.ask_for_step(sides_);
+    std::ignore = co_await eras.ask_for_step(sides_, broker_->cluster_id());
     next.barred =
         "this broker did not stop cleanly, and waits some seconds for a sign of the store's owner";
     next.is_waiting = true;
