@@ -168,7 +168,7 @@ def recipe_rebuild_the_quorum_without_one_voter(site):
 
 
 def recipe_restore_from_the_store(site):
-    _, make_ids, start, list_clusters, take_over, check = section(RECOVERY, FROM_STORE)
+    _, make_ids, start, list_clusters, restore, check = section(RECOVERY, FROM_STORE)
     admin, hosts = start_secured(site)
     a = hosts[0]
     write_orders(a, "--config remote.storage.enable=true")
@@ -185,7 +185,7 @@ def recipe_restore_from_the_store(site):
         host.wait_until_started()
     a.wait_until_safe()
     expect(old in a.run_as_shown(list_clusters, status=1), "the list lacks the lost cluster")
-    a.run_as_shown(take_over, old=old)
+    a.run_as_shown(restore, old=old)
     a.run(check)
     expect_equal(a.group_total("billing", "committed"), len(ORDERS))
     expect_equal(a.query("acl list"), acls)
