@@ -72,6 +72,28 @@ def test_changes_that_no_backup_has_are_found_in_the_manifests(folder):
     grow_and_tier(folder, backup_has_it=False)
 
 
+@guards("one-owner", "restore")
+def test_a_topic_that_the_original_has_grown_and_deleted_is_restored_again(folder):
+    with Site(folder, "main") as site, twin(folder, site) as older:
+        for topic in ("other", "orders"):
+            site.tiered(topic)
+            site.write(topic, ["older"])
+        site.tier("sync")
+        snapshot(site, older)
+        site.run("topic", "alter", "orders", "--partitions", 2)
+        site.write("orders", NEWER, "-p", 1)
+        site.tier("sync")
+        site.run("topic", "delete", "orders")
+        site.wait("its objects are gone", lambda: len(site.objects("*.log")) == 1)
+        site.tier("sync")
+        go_back(site, older)
+        wait_until_read_only(site)
+        follow_the_refusal(site, "topic alter orders --partitions 2")
+    with Site(folder, "new") as new:
+        new.restore(site, "--life", 2)
+        expect(new.read("orders") == ["older"], "the topic counts as deleted")
+
+
 @guards("one-owner")
 def test_topics_without_a_tier_stop_no_take_over(folder):
     with Site(folder, "main") as site, twin(folder, site) as older:

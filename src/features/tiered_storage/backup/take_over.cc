@@ -12,7 +12,6 @@
 #include "backup/tiered.h"
 #include "base/number_text.h"
 #include "base/result.h"
-#include "config/link_settings.h"
 #include "metadata/deletion_debts.h"
 #include "metadata/era_of.h"
 #include "metadata/kafka_tier.h"
@@ -28,8 +27,8 @@ namespace {
 constexpr base::Duration kOwnerResponseWait = 3 * broker::kEraLookTime;
 constexpr base::Duration kOwnerResponseLook = std::chrono::milliseconds(500);
 
-// Finds how many partitions of this cluster's topics the original had in the store. Its last backup
-// can lack a change that the manifests have, and a partition without records may have no manifest.
+// Finds which of this cluster's topics the original had in the store, and with how many partitions.
+// Its last backup can lack a change that the folders show, and an empty partition may have none.
 struct StoredPartitions {
   rt::Task<Outcome<void>> find(const wire::TierBackup* backup);
   rt::Task<> read_nth(std::size_t index);
@@ -41,17 +40,18 @@ struct StoredPartitions {
   Job* job = nullptr;
   broker::ImagePtr image;
   std::vector<const metadata::Topic*> with_folder;
-  // It lacks the topics whose tier this cluster has turned off since.
   std::map<base::TopicId, std::int64_t> counts;
+  // It lacks the topics whose tier this cluster has turned off since.
+  std::set<base::TopicId> tiered;
   Outcome<void> outcome;
 };
 
 rt::Task<Outcome<void>> StoredPartitions::find(const wire::TierBackup* backup) {
   std::map<base::TopicId, std::int64_t> switches = tier_switches_in(*backup);
   for (const auto& topic : backup->topics) {
-    if (topic.tiered && switches[topic.topic_id] >= switches_of(topic.topic_id)) {
-      counts[topic.topic_id] = topic.partitions;
-    }
+    if (!topic.tiered) continue;
+    counts[topic.topic_id] = topic.partitions;
+    if (switches[topic.topic_id] >= switches_of(topic.topic_id)) tiered.insert(topic.topic_id);
   }
   const objects::Page all =
       CO_TRY(co_await job->list(tier::cluster_prefix(job->node()->cluster_id())));
@@ -73,25 +73,27 @@ rt::Task<> StoredPartitions::read_nth(std::size_t index) {
 
 rt::Task<Outcome<void>> StoredPartitions::read(const metadata::Topic* topic) {
   const std::string& cluster_id = job->node()->cluster_id();
-  const bool tiered = is_tiered(job->node()->publisher().layers(), topic->name.view(),
-                                image->configs(metadata::ResourceType::kTopic, topic->name.view()));
-  const std::int64_t known = tiered ? static_cast<std::int64_t>(topic->partitions.size()) : 0;
+  const bool is_tiered_here =
+      is_tiered(job->node()->publisher().layers(), topic->name.view(),
+                image->configs(metadata::ResourceType::kTopic, topic->name.view()));
   const objects::Page all = CO_TRY(co_await job->list(tier::topic_prefix(cluster_id, topic->id)));
   for (const std::string& folder : all.folders) {
     const std::int64_t index = base::parse_integer(folder_name(folder)).value_or(-1);
-    if (index < known || index >= INT32_MAX) continue;
+    if (index < 0 || index >= INT32_MAX) continue;
+    // A folder without records counts too: a later restore would read its manifest, which may say
+    // that the topic is deleted, and only a leader replaces that.
+    counts[topic->id] = std::max(counts[topic->id], index + 1);
+    if (is_tiered_here || tiered.contains(topic->id)) continue;
     const auto stored = co_await job->load(
         cluster_id, {topic->id, base::PartitionIndex(static_cast<std::int32_t>(index))});
     // A damaged manifest must not bar the take-over of all other partitions.
     if (!stored && stored.error().kind != objects::Error::Kind::kRefused) {
       co_return std::unexpected(stored.error().message);
     }
-    if (!stored || !stored->version || stored->manifest.state != tier::State::kLive ||
-        tiering::is_of_removed_tier(stored->manifest, switches_of(topic->id))) {
-      continue;
+    if (stored && stored->version && stored->manifest.state == tier::State::kLive &&
+        !tiering::is_of_removed_tier(stored->manifest, switches_of(topic->id))) {
+      tiered.insert(topic->id);
     }
-    std::int64_t& count = counts[topic->id];
-    count = std::max({count, index + 1, std::int64_t{stored->manifest.partitions}});
   }
   co_return Outcome<void>();
 }
@@ -132,7 +134,7 @@ rt::Task<Outcome<void>> RuleCheck::run() {
     const config::Values& own = image->configs(metadata::ResourceType::kTopic, name);
     if (is_tiered(job->node()->publisher().layers(), name, own)) {
       topics.push_back(id);
-    } else if (stored.counts.contains(id)) {
+    } else if (stored.tiered.contains(id)) {
       untiered.insert(id);
     } else {
       continue;
@@ -165,11 +167,7 @@ void RuleCheck::tell_lacking(const metadata::Topic& topic, bool tiered, std::int
                       metadata::kRemoteStorageKey)});
   }
   if (std::cmp_less_equal(stored, topic.partitions.size())) return;
-  const bool mirror = config::is_copying(
-      config::topic_link_of(image->configs(metadata::ResourceType::kTopic, name)).state);
-  const std::string step =
-      fmt::format("{}run `moldau topic alter {} --partitions {}`",
-                  mirror ? "let its link add them, or promote the topic and " : "", name, stored);
+  const std::string step = fmt::format("run `moldau topic alter {} --partitions {}`", name, stored);
   told.insert(step);
   job->alarm(word::kStore, "topic " + name,
              "the store was not taken over, because the original has added partitions, whose "

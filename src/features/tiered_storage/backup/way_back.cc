@@ -66,8 +66,11 @@ rt::Task<> Arrival::check_nth(std::size_t index) {
   const bool parted =
       leader.local_start_offset >= base::Offset(0) && leader.copied_offset < leader.end_offset;
   const base::Offset end = std::max(leader.copied_offset, parted ? base::Offset(0) : *at_cut);
+  // A log that has no batch in common with the store keeps what its disk has.
+  const bool keeps_own = parted && leader.copied_offset <= manifest.start;
   const base::Offset start =
-      std::max(leader.start_offset, parted ? base::Offset(0) : manifest.start);
+      std::max(leader.start_offset,
+               keeps_own ? std::min(manifest.start, leader.local_start_offset) : manifest.start);
   topic.partitions.at(place) = {.start_offset = start,
                                 .end_offset = end,
                                 .uncut_end = end < manifest.end ? manifest.end : base::kNoOffset};
