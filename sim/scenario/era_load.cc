@@ -203,6 +203,36 @@ bool EraLoad::create_topic(EraSite& site) {
          write(site, name);
 }
 
+bool EraLoad::add_partition(EraSite& site) {
+  const std::string topic = any_topic(site);
+  if (topic.empty()) return true;
+  const auto count = static_cast<std::int32_t>(site.image()->topic(topic)->partitions.size());
+  return person_->grow(site, topic, count + 1) && write(site, topic);
+}
+
+bool EraLoad::tier_a_topic(EraSite& site) {
+  for (const std::string& topic : site.topics()) {
+    if (topic == kEraMirror || has_tier(site, topic)) continue;
+    return switch_tier(site, topic) && write(site, topic);
+  }
+  return true;
+}
+
+bool EraLoad::purge_input(EraSite& site) {
+  const std::string topic = any_topic(site);
+  if (topic.empty() || compacts(site, topic)) return true;
+  const RecordSet records = draw_records(site, topic, 2 * kEraSegmentRecords);
+  if (!send(site, {.records = records}).empty()) return true;
+  const EraRecord last = ledger().at(*records.rbegin());
+  const base::TopicPartition id{base::TopicName(topic), last.partition};
+  if (!person_->commit_job(site, {id, last.offset}) || !world_->run_for(up_to(rng(), 3s)) ||
+      !person_->commit_job(site, {id, last.offset + 1})) {
+    return false;
+  }
+  person_->trim(site, id, last.offset + 1, ledger().in_log(site.history, topic));
+  return write(site, topic);
+}
+
 bool EraLoad::switch_tier(EraSite& site, const std::string& topic) {
   ledger().ever_untiered.insert(topic);
   if (!has_tier(site, topic)) return person_->set(site, topic, {{kEraTierKey, "true"}});

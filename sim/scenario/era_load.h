@@ -21,6 +21,11 @@ class EraLoad {
   [[nodiscard]] bool step(EraSite& site);
   // `midway` gets the records of the transaction while it is open.
   [[nodiscard]] bool transact(EraSite& site, const std::function<void(const RecordSet&)>& midway);
+  // Each of these three writes to the topic that it has chosen.
+  [[nodiscard]] bool add_partition(EraSite& site);
+  [[nodiscard]] bool tier_a_topic(EraSite& site);
+  // The job commits a part of a partition, and later all of it, which it then trims.
+  [[nodiscard]] bool purge_input(EraSite& site);
   // Every topic takes a transaction, and the mirror catches up.
   [[nodiscard]] bool end(EraSite& owner);
 

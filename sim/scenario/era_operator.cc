@@ -22,6 +22,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr int kAdviceRoundsMax = 6;
+constexpr const char* kEraJob = "job";
 constexpr base::Duration kEraJobPatience = 8s;
 // Until every broker has a change of the metadata.
 constexpr base::Duration kMetadataSpreads = 200ms;
@@ -38,6 +39,36 @@ rt::Task<client::ClientResult<base::TopicId>> delete_era_topic(client::Cluster* 
   client::Admin admin(*cluster);
   auto outcomes = CO_TRY(co_await admin.delete_topics({std::move(topic)}));
   co_return outcomes.front().result;
+}
+
+rt::Task<client::ClientResult<base::TopicId>> grow_era_topic(client::Cluster* cluster,
+                                                             base::TopicName topic,
+                                                             std::int32_t partitions) {
+  client::Admin admin(*cluster);
+  auto outcomes = CO_TRY(co_await admin.create_partitions({std::move(topic)}, partitions));
+  co_return outcomes.front().result;
+}
+
+rt::Task<client::ClientResult<void>> commit_era_job(client::Cluster* cluster,
+                                                    client::CommittedOffset offset) {
+  client::GroupAdmin admin(*cluster);
+  co_return co_await admin.commit(base::GroupId(kEraJob), {std::move(offset)});
+}
+
+// Yields the job's offsets that lie below the start of their partition.
+rt::Task<client::ClientResult<std::vector<client::CommittedOffset>>> skips_of_era_job(
+    client::Cluster* cluster) {
+  client::GroupAdmin groups(*cluster);
+  client::Admin admin(*cluster);
+  std::vector<client::CommittedOffset> skips;
+  const auto offsets = CO_TRY(co_await groups.committed(base::GroupId(kEraJob)));
+  for (const client::CommittedOffset& one : offsets) {
+    const client::TopicInfo topic = CO_TRY(co_await cluster->topic(one.partition.topic));
+    const auto ranges = co_await admin.offsets(topic);
+    const auto& range = ranges.at(static_cast<std::size_t>(one.partition.partition.value()));
+    if (range && one.offset < range->earliest) skips.push_back(one);
+  }
+  co_return skips;
 }
 
 rt::Task<client::ClientResult<void>> set_era_topic(client::Cluster* cluster, std::string topic,
@@ -70,10 +101,11 @@ std::string unfit_advice(std::string_view text) {
   for (const char* by_hand : {"delete the topic", "delete the folder", "delete the objects"}) {
     if (text.contains(by_hand)) return by_hand;
   }
-  constexpr std::array<std::string_view, 9> kFollowed = {
+  constexpr std::array<std::string_view, 11> kFollowed = {
       "tier status",           "tier check",   "tier sync",
       "tier restore",          "tier give-up", "tier remove",
-      "topic trim` to offset", "check`",       "config set topic"};
+      "topic trim` to offset", "check`",       "config set topic",
+      "topic alter",           "help "};
   constexpr std::string_view kCommand = "`moldau ";
   for (auto at = text.find(kCommand); at != text.npos; at = text.find(kCommand)) {
     text.remove_prefix(at + kCommand.size());
@@ -135,6 +167,23 @@ bool EraOperator::set(EraSite& site, const std::string& topic,
               : world_->fail(what + ": " + done.error().message);
 }
 
+bool EraOperator::grow(EraSite& site, const std::string& topic, std::int32_t partitions) {
+  const std::string what = fmt::format("{} gives {} {} partitions", site.name(), topic, partitions);
+  world_->note(what);
+  const auto done = world_->ask(site, &grow_era_topic, base::TopicName(topic), partitions);
+  return done ? world_->run_for(kMetadataSpreads)
+              : world_->fail(what + ": " + done.error().message);
+}
+
+bool EraOperator::commit_job(EraSite& site, const client::CommittedOffset& offset) {
+  const std::string what = fmt::format("the job at {} commits {} in {}", site.name(),
+                                       offset.offset.value(), offset.partition.to_string());
+  world_->note(what);
+  has_job_ = true;
+  const auto done = world_->ask(site, &commit_era_job, offset);
+  return done.has_value() || world_->fail(what + ": " + done.error().message);
+}
+
 void EraOperator::trim(EraSite& site, const base::TopicPartition& partition, base::Offset below,
                        const RecordSet& known) {
   EraLedger& ledger = world_->ledger();
@@ -179,7 +228,8 @@ wire::ManageTierResponse EraOperator::run(const EraSite& site,
     if (const std::string advice = unfit_advice(one.text); !advice.empty()) {
       world_->fail(fmt::format("the advice '{}' may destroy a last copy: {}", advice, one.text));
     }
-    if (request.take_over && (one.text.contains("can be torn") || one.text.contains("can tear"))) {
+    if (request.take_over && request.from.empty() &&
+        (one.text.contains("can be torn") || one.text.contains("can tear"))) {
       may_be_torn_below = world_->ledger().size();
     }
   }
@@ -200,9 +250,84 @@ bool EraOperator::follow_settings(EraSite& site, const wire::ManageTierResponse&
       if (!command_link(site, client::link_request(wire::LinkCommand::kPause, kEraLink)))
         return false;
     }
+    if (finding.text.contains("remote.storage.enable=true")) {
+      world_->mark("topic tiered as a finding advises");
+    }
     if (!set(site, words.front(), std::move(changes))) return false;
   }
   return true;
+}
+
+bool EraOperator::follow_partitions(EraSite& site, const wire::ManageTierResponse& response) {
+  for (const auto& finding : response.findings) {
+    // TOPIC --partitions N
+    const auto words = words_behind(finding.text, "`moldau topic alter ");
+    if (words.size() != 3) continue;
+    world_->mark("partitions added as a finding advises");
+    const auto count = static_cast<std::int32_t>(base::parse_integer(words[2]).value_or(0));
+    if (!grow(site, words[0], count)) return false;
+  }
+  return true;
+}
+
+bool EraOperator::names_skipping_job(const EraSite& site,
+                                     const wire::ManageTierResponse& response) {
+  if (!has_job_) return true;
+  const auto skips = world_->ask(site, &skips_of_era_job);
+  if (!skips) return world_->fail("the job's offsets: " + skips.error().message);
+  for (const client::CommittedOffset& one : *skips) {
+    const std::string_view topic = one.partition.topic.view();
+    // Retention goes on after the command.
+    if (site.setting(topic, "remote.storage.enable") != "true" ||
+        base::parse_integer(site.setting(topic, "retention.bytes")).value_or(-1) >= 0) {
+      continue;
+    }
+    const std::string words =
+        fmt::format("{} offsets {} to", one.partition.to_string(), one.offset.value());
+    const auto names_it = [&](const auto& finding) { return finding.text.contains(words); };
+    if (std::ranges::none_of(response.findings, names_it)) {
+      return world_->fail("the job skips in silence: " + words + " the start");
+    }
+    world_->mark("group named that skips records");
+  }
+  return true;
+}
+
+bool EraOperator::has_synced_partitions(const EraSite& site) {
+  EraLedger& ledger = world_->ledger();
+  for (const std::size_t number : ledger.synced.held & ledger.owed() & world_->in_store()) {
+    const EraRecord& record = ledger.at(number);
+    const broker::ImagePtr image = site.image();
+    const metadata::Topic* topic = image->topic(record.topic);
+    // Its operator may have turned the tier off.
+    if (topic == nullptr || ledger.ever_untiered.contains(record.topic)) continue;
+    if (topic->partitions.find(record.partition) != nullptr) continue;
+    return world_->fail(site.name() + " has no partition for " + ledger.text_of({number}));
+  }
+  return true;
+}
+
+bool EraOperator::drill(EraSite& owner) {
+  EraSite& spare = world_->add_stranger("spare", &world_->store());
+  if (!world_->start(spare) || !world_->run_for(1s)) return false;
+  wire::ManageTierRequest request = client::tier_request(wire::TierCommand::kRestore);
+  request.from = world_->cluster_id();
+  for (const auto& backup :
+       run(owner, client::tier_request(wire::TierCommand::kListClusters)).backups) {
+    if (backup.own) request.life = backup.life;
+  }
+  request.take_over = true;
+  world_->asker = &spare;
+  const bool refused = alarms_of(run(spare, request)).contains("still runs");
+  world_->asker = nullptr;
+  if (refused) {
+    world_->mark("drill beside a running owner");
+    if (!spare.topics().empty()) return world_->fail("a refused take-over has restored topics");
+    request.take_over = false;
+    if (!names_skipping_job(spare, run(spare, request))) return false;
+  }
+  world_->discard(spare);
+  return world_->verify_all();
 }
 
 std::optional<EraRestore> EraOperator::restore(const RestoreFlags& flags) {
@@ -276,18 +401,25 @@ bool EraOperator::take_over(EraSite& site) {
   wire::ManageTierRequest request = client::tier_request(wire::TierCommand::kSync, kEraJobPatience);
   request.take_over = true;
   world_->contender = &site;
+  const bool was_copy = metadata::era_of(*site.image()).value_or(config::Era()).is_copy;
+  wire::ManageTierResponse response;
   for (int round = 1;; ++round) {
-    const wire::ManageTierResponse response = run(site, request);
+    response = run(site, request);
     const auto era = metadata::era_of(*site.image());
     const bool refused = !response.done || alarms_of(response).contains("not taken over");
     if (era && !era->is_copy && !refused) break;
     if (round == kAdviceRoundsMax) return world_->fail("no take-over: " + alarms_of(response));
-    if (!follow_settings(site, response) || !world_->run_for(1s)) return false;
+    if (!follow_settings(site, response) || !follow_partitions(site, response) ||
+        !world_->run_for(1s))
+      return false;
   }
   if (!world_->run_for(tiering::kEraLease)) return false;
   if (EraSite* former = world_->owner()) former->history.owns_store = false;
   world_->ledger().take_over(site.history);
   world_->contender = nullptr;
+  // A cluster that may have been the original compares no groups.
+  if (was_copy && !(has_synced_partitions(site) && names_skipping_job(site, response)))
+    return false;
   return !std::exchange(paused_link_, false) || resume_link(site);
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "client/group_admin.h"
 #include "client/link_admin.h"
 #include "client/settings_admin.h"
 #include "sim/scenario/era_world.h"
@@ -39,6 +40,9 @@ class EraOperator {
   [[nodiscard]] bool delete_topic(EraSite& site, const std::string& topic);
   [[nodiscard]] bool set(EraSite& site, const std::string& topic,
                          std::vector<client::SettingChange> changes);
+  [[nodiscard]] bool grow(EraSite& site, const std::string& topic, std::int32_t partitions);
+  // For the group of the job that purges its input.
+  [[nodiscard]] bool commit_job(EraSite& site, const client::CommittedOffset& offset);
   // It means to delete those of `known` that lie below the offset.
   void trim(EraSite& site, const base::TopicPartition& partition, base::Offset below,
             const RecordSet& known);
@@ -51,6 +55,8 @@ class EraOperator {
                                              const wire::ManageTierRequest& request);
   // Into a new cluster, which is read and discarded.
   [[nodiscard]] std::optional<EraRestore> restore(const RestoreFlags& flags);
+  // A new cluster is refused the objects of the running owner, and then copies them.
+  [[nodiscard]] bool drill(EraSite& owner);
   [[nodiscard]] bool take_over(EraSite& site);
   // Until `moldau tier check` and `sync` pass at the owner. Whenever the check does, all is served.
   [[nodiscard]] bool make_safe(EraSite& site);
@@ -61,11 +67,18 @@ class EraOperator {
 
  private:
   [[nodiscard]] bool follow_settings(EraSite& site, const wire::ManageTierResponse& response);
+  [[nodiscard]] bool follow_partitions(EraSite& site, const wire::ManageTierResponse& response);
+  // The command has named the job's group, if that is to skip records in a tiered topic.
+  [[nodiscard]] bool names_skipping_job(const EraSite& site,
+                                        const wire::ManageTierResponse& response);
+  // The site has a tiered partition for each synced record of its topics that the store has.
+  [[nodiscard]] bool has_synced_partitions(const EraSite& site);
   [[nodiscard]] bool follow_give_ups(EraSite& site, const wire::ManageTierResponse& response);
   [[nodiscard]] bool save_orphans(const wire::ManageTierResponse& response);
 
   EraWorld* world_;
   bool paused_link_ = false;
+  bool has_job_ = false;
 };
 
 // Its unsafe findings; empty without one.

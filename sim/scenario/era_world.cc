@@ -65,7 +65,10 @@ void EraWorld::check_writer(const rt::Loop& loop, const std::string& key) {
   if (!key.starts_with(cluster_id_) || !problems_.empty()) return;
   for (const EraSite& site : sites_) {
     if (!site.has(loop) || site.history.owns_store || &site == contender) continue;
-    if (key.starts_with(tier::eras_prefix(cluster_id_)) && only_asks_for_step(site, loop)) continue;
+    if (key.starts_with(tier::eras_prefix(cluster_id_)) &&
+        (&site == asker || only_asks_for_step(site, loop))) {
+      continue;
+    }
     // A restore gathers the orphans there.
     if (site.shape().cluster_id != cluster_id_ && key.starts_with(tier::rescue_folder(cluster_id_)))
       continue;

@@ -78,6 +78,7 @@ class EraWorld {
   bool store_is_away = false;
   std::string stuck_folder;            // uploads of records fail there
   const EraSite* contender = nullptr;  // it is taking over, and may write beside the owner
+  const EraSite* asker = nullptr;      // it may ask the owner for a step
   std::uint64_t crashes = 0;
 
  private:

@@ -21,6 +21,9 @@ using namespace std::chrono_literals;
 // Within this time a broker looks at the store again, and acts on what it finds.
 constexpr base::Duration kEraNoticeTime = 4s;
 
+// One of so many seeds has drills, a job that purges its input, and added partitions.
+constexpr std::uint64_t kEraDrillEvery = 3;
+
 // From the note in the journal to the removal of the files.
 constexpr base::Duration kEraFreeingTime = 100ms;
 
@@ -41,7 +44,8 @@ class EraScript {
  public:
   explicit EraScript(const WorldOptions& options)
       : world_(options),
-        nodes_(options.nodes > 1 ? options.nodes : one_of<std::size_t>(rng(), {1, 1, 1, 3})) {}
+        nodes_(options.nodes > 1 ? options.nodes : one_of<std::size_t>(rng(), {1, 1, 1, 3})),
+        has_drills_(options.seed % kEraDrillEvery == 0) {}
 
   WorldReport run() {
     bool well = begin();
@@ -89,6 +93,7 @@ class EraScript {
     if (!work(2) || !copy_disks() || !work(2)) return false;
     if (!store_first) copy_store();
     if (!work(5) || !world_.run_for(up_to(rng(), 6s))) return false;
+    if (has_drills_ && !change_and_drill()) return false;
     if (rng().chance(1, 3) && !tear_in_store()) return false;
     if (!world_.verify_all()) return false;
     world_.stuck_folder.clear();
@@ -98,6 +103,16 @@ class EraScript {
         one_of<Fault>(rng(), {&EraScript::copy_beside, &EraScript::copy_after,
                               &EraScript::cluster_goes_back, &EraScript::store_goes_back});
     return (this->*fault)() && look_again() && work(6) && choose_owner();
+  }
+
+  // The copy of the disks lacks these changes.
+  bool change_and_drill() {
+    EraSite& site = *world_.owner();
+    if (!set_store_away(false) || !load_.add_partition(site) || !load_.tier_a_topic(site) ||
+        !load_.purge_input(site) || !world_.run_for(up_to(rng(), 3s))) {
+      return false;
+    }
+    return rng().chance(1, 2) || person_.drill(site);
   }
 
   // The store gets transactions without their records in one partition.
@@ -352,6 +367,7 @@ class EraScript {
 
   EraWorld world_;
   std::size_t nodes_;
+  bool has_drills_;
   EraOperator person_{world_};
   EraLoad load_{world_, person_};
   std::vector<DisksCopy> disks_;

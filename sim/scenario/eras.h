@@ -9,7 +9,7 @@
 
 namespace moldau::sim {
 
-inline constexpr std::array<std::string_view, 12> kEraMarks = {
+inline constexpr std::array<std::string_view, 16> kEraMarks = {
     "copy beside the original",
     "copy after the original",
     "cluster goes back",
@@ -22,6 +22,10 @@ inline constexpr std::array<std::string_view, 12> kEraMarks = {
     "range given up as a finding advises",
     "restored from the rescue folder",
     "restored from an earlier life",
+    "drill beside a running owner",
+    "partitions added as a finding advises",
+    "topic tiered as a finding advises",
+    "group named that skips records",
 };
 
 [[nodiscard]] WorldReport run_eras(const WorldOptions& options);
