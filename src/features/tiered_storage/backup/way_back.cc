@@ -75,6 +75,9 @@ rt::Task<> Arrival::check_nth(std::size_t index) {
                                 .end_offset = end,
                                 .uncut_end = end < manifest.end ? manifest.end : base::kNoOffset};
   lacks_records = lacks_records || end < std::min(listed_end(*way, id), manifest.end);
+  // A log that has yet to go on, as that of an added partition, may find a transaction open at the
+  // cut whose records compaction has passed. It then takes all that the store has.
+  const bool may_pass_cut = end > *at_cut || leader.copied_offset < end;
   if (end < needs[id]) {
     lacks_commits = true;
     job->remark(
@@ -84,7 +87,7 @@ rt::Task<> Arrival::check_nth(std::size_t index) {
             "{}. So transactions can be torn, and all groups keep the offsets of the disks",
             end.value(), needs[id].value()));
   } else if (*at_cut < manifest.end &&
-             manifest.compacted_upto > (end > *at_cut ? manifest.start : end)) {
+             manifest.compacted_upto > (may_pass_cut ? manifest.start : end)) {
     job->remark(
         word::kTransaction, partition_text(topic.name, place),
         "it is compacted and does not end at the cut, so its last transactions can be torn");
