@@ -74,7 +74,7 @@ class Drill:
 
     def spread(self):
         """zones.md, 'Spread a cluster over racks or regions'; balancing.md, 'Turn balancing on'."""
-        self.cluster.run("cluster", "rebalance", "--execute")
+        self.cluster.run("cluster", "rebalance", "--regions", "--execute")
         self.set_on_all("moldau.min.insync.regions=2")
         self.set_on_all("moldau.leader.racks=eu,us")
         self.cluster.run("cluster", "rebalance", "--execute")
