@@ -6,6 +6,7 @@
 
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
+#include "apis/let_go_times.h"
 #include "rt/sleep.h"
 #include "wire/metadata_request.h"
 
@@ -20,12 +21,6 @@ constexpr base::Duration kReadPeerTopicsInterval = std::chrono::seconds(2);
 // An election gives the lease back sooner. After a cut, the others have their new leaders by then.
 constexpr base::Duration kUnconfirmedMax = std::chrono::seconds(3);
 constexpr base::Duration kWatchInterval = std::chrono::milliseconds(500);
-// A client dials a far broker only while all near ones turn it away. So this outlasts the time by
-// which the brokers of a site, and the connections of one, differ in their start.
-constexpr base::Duration kLetGoTime = std::chrono::seconds(4);
-// In the rest of it the broker serves. It cannot tell whether it is cut off or the last one left,
-// and then clients still need the leaders that it has.
-constexpr base::Duration kLetGoPeriod = std::chrono::seconds(16);
 
 bool lists_broker(const wire::MetadataResponse& response, base::BrokerId id) {
   return std::ranges::any_of(response.brokers,
@@ -70,8 +65,7 @@ rt::Task<> NewerLeaders::watch(rt::StopToken token) {
                "this broker has no session with the controller, and others may lead in its place; "
                "it closes its clients' connections from time to time, so that they try those");
     }
-    lets_go_.store(since && (loop.now() - *since) % kLetGoPeriod < kLetGoTime,
-                   std::memory_order_relaxed);
+    lets_go_.store(since && is_time_to_let_go(loop.now() - *since), std::memory_order_relaxed);
   }
   lets_go_.store(false, std::memory_order_relaxed);
 }

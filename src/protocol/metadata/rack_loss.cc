@@ -60,7 +60,11 @@ SiteRisks RackLoss::of_partition(std::span<const base::BrokerId> replicas,
       return can_commit(spread_of(part, rack_of_), capped);
     };
     // All of the site's replicas count: they can catch up, and the ISR can then shrink to them.
-    if (commits(replicas, true)) risks.commits_alone = site;
+    // A site in the ISR is named first, since one outside of it may be lost already.
+    const bool in_isr = std::ranges::find(isr, replica) != isr.end();
+    if ((in_isr || risks.commits_alone.empty()) && commits(replicas, true)) {
+      risks.commits_alone = site;
+    }
     if (commits(isr, false)) continue;
     risks.needed_now = site;
     if (!commits(replicas, false)) risks.needed_always = site;
