@@ -6,6 +6,7 @@ import contextlib
 import shutil
 import subprocess
 import sys
+import time
 
 from cut_wire import Transactions
 from harness import MOLDAU, ROOT, expect, guards
@@ -82,6 +83,40 @@ def test_a_take_over_from_older_disks_names_the_groups_that_skip_records(folder)
         go_back(site, older)
         wait_until_read_only(site)
         expect_named(site.take_over())
+
+
+@guards("restore")
+def test_a_restore_names_no_group_for_a_topic_of_one_with_a_longer_name(folder):
+    between = "shop-stats-by-key-repartition"
+    with Site(folder, "old") as old, Site(folder, "new") as new:
+        for topic, group in (("orders", "shop"), (between, "shop-stats"), ("x-y-repartition", "")):
+            old.tiered(topic)
+            old.write(topic, "abcdef")
+            if group:
+                old.run("group", "reset", group, "-t", topic, "--to", 6, "--execute")
+            old.run("topic", "trim", topic, "--before", 5, "--execute")
+        old.tier("sync")
+        result = new.restore(old)
+        expect(not found(result, "missing"), result)
+        expect(found(result, "note", "topic x-y-repartition"), result)
+
+
+@guards("restore")
+def test_a_restore_names_the_group_whose_records_have_expired_since_the_loss(folder):
+    with Site(folder, "old", 1, {"log.retention.check.interval.ms": 3_600_000}) as old:
+        for topic, retention in (("brief", 20_000), ("lasting", 3_600_000)):
+            old.tiered(topic, 1, f"retention.ms={retention}")
+            old.write(topic, "abcdef")
+            old.run("group", "reset", topic, "-t", topic, "--to", 2, "--execute")
+        expired = time.time() + 20
+        old.tier("sync")
+        old.lose()
+    with Site(folder, "new") as new:
+        new.wait("the records are too old", lambda: time.time() > expired)
+        result = new.restore(old)
+        named = [each for each in result["findings"] if each["kind"] == "missing"]
+        expect([each["subject"] for each in named] == ["group brief"], result)
+        expect("brief-0 offsets 2 to 5" in named[0]["text"], named)
 
 
 @contextlib.contextmanager

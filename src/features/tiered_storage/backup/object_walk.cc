@@ -21,6 +21,28 @@ rt::Task<objects::Result<std::vector<tier::Segment>>> segments_of_page(
   co_return std::move(page.segments);
 }
 
+rt::Task<base::Offset> start_after_expiry(const tiering::Archive* archive,
+                                          const tier::Manifest* manifest, base::Timestamp oldest) {
+  base::Offset start = manifest->start;
+  for (std::size_t part = 0; part < parts_of(*manifest); ++part) {
+    if (part < manifest->pages.size()) {
+      const tier::PageRef& page = manifest->pages[part];
+      if (page.oldest.time >= oldest) break;
+      if (page.max_timestamp < oldest) {
+        start = std::max(start, page.end);
+        continue;
+      }
+    }
+    const auto segments = co_await segments_of_part(archive, manifest, part);
+    if (!segments) break;
+    for (const tier::Segment& segment : *segments) {
+      if (tier::extent_of(segment).time >= oldest) co_return start;
+      start = std::max(start, segment.end());
+    }
+  }
+  co_return start;
+}
+
 rt::Task<objects::Result<bool>> is_in_use(const tiering::Archive* archive, tier::ObjectId id) {
   const tiering::Stored stored = CO_TRY(co_await archive->load());
   if (!stored.version) {

@@ -25,6 +25,11 @@ rt::Task<objects::Result<std::vector<tier::Segment>>> segments_of_part(
 rt::Task<objects::Result<std::vector<tier::Segment>>> segments_of_page(
     const tiering::Archive* archive, tier::PageRef ref);
 
+// Returns the offset at which the manifest starts once its segments from before `oldest` have
+// expired. If a page cannot be read, the result is that page's start.
+rt::Task<base::Offset> start_after_expiry(const tiering::Archive* archive,
+                                          const tier::Manifest* manifest, base::Timestamp oldest);
+
 // Reloads the manifest, and returns whether it uses the object. Only then does an absent object
 // count as lost, since a leader may have replaced it.
 rt::Task<objects::Result<bool>> is_in_use(const tiering::Archive* archive, tier::ObjectId id);

@@ -21,6 +21,8 @@ struct RestoredTopic {
   std::int32_t partition_count = 0;
   // The restored partitions. Empty unless the topic is tiered.
   std::vector<wire::TierRestoreNote::Partition> partitions;
+  // By partition: where retention is about to make it start.
+  std::map<std::size_t, base::Offset> expired_before{};
 };
 // The restored topics, by their ids in the old cluster.
 using RestoredTopics = std::map<base::TopicId, RestoredTopic>;

@@ -61,35 +61,73 @@ void add_to_lists(std::vector<std::string>& lists, const base::TopicPartition& i
                               id.partition.value(), text);
 }
 
-// Offsets go back to a backup or a cut, and the start of a partition does not.
-void tell_skipped(Job& job, GroupOffsets groups, const RestoredTopics& topics) {
-  std::map<base::TopicPartition, base::Offset> starts;
+using Starts = std::map<base::TopicPartition, base::Offset>;
+
+// Only the partitions that start above 0.
+Starts starts_of(const RestoredTopics& topics) {
+  Starts starts;
   for (const auto& [old_id, topic] : topics) {
     for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
-      const base::Offset start = topic.partitions[i].start_offset;
+      base::Offset start = topic.partitions[i].start_offset;
+      const auto expired = topic.expired_before.find(i);
+      if (expired != topic.expired_before.end()) start = std::max(start, expired->second);
       const base::PartitionIndex index(static_cast<std::int32_t>(i));
       if (start > base::Offset(0)) starts[{topic.name, index}] = start;
     }
   }
-  for (auto& [group, offsets] : groups) {
-    // Kafka Streams reads its repartition topics from 0, and may have committed nothing there yet.
-    const std::string prefix = group.value() + "-";
-    for (auto at = starts.lower_bound({base::TopicName(prefix), base::PartitionIndex(0)});
-         at != starts.end() && at->first.topic.view().starts_with(prefix); ++at) {
-      if (at->first.topic.view().ends_with("-repartition")) offsets.try_emplace(at->first, 0);
+  return starts;
+}
+
+// Returns the group whose name is the longest one that begins the topic's, as Kafka Streams names
+// its topics: `shop-stats` and not `shop`.
+GroupOffsets::iterator application_of(GroupOffsets& groups, std::string_view topic) {
+  for (std::size_t end = topic.rfind('-'); end != std::string_view::npos && end > 0;
+       end = topic.rfind('-', end - 1)) {
+    const auto group = groups.find(base::GroupId(std::string(topic.substr(0, end))));
+    if (group != groups.end()) return group;
+  }
+  return groups.end();
+}
+
+// Kafka Streams reads its repartition topics from 0, and may have committed nothing there yet.
+void add_unread_repartitions(Job& job, GroupOffsets& groups, const Starts& starts) {
+  std::set<base::TopicName> unowned;
+  for (const auto& [id, start] : starts) {
+    if (!id.topic.view().ends_with("-repartition")) continue;
+    const auto group = application_of(groups, id.topic.view());
+    if (group != groups.end()) {
+      group->second.try_emplace(id, 0);
+    } else if (unowned.insert(id.topic).second) {
+      job.remark(word::kNote, "topic " + id.topic.value(),
+                 "records were purged from it, and its application has no offsets in the backup: "
+                 "see `moldau help restore#a-group-skips-records`");
     }
+  }
+}
+
+// Offsets go back to a backup or a cut, and the start of a partition does not.
+void tell_skipped(Job& job, GroupOffsets groups, const RestoredTopics& topics) {
+  const Starts starts = starts_of(topics);
+  add_unread_repartitions(job, groups, starts);
+  for (const auto& [group, offsets] : groups) {
     std::vector<std::string> lists;
+    bool only_single_offsets = true;
     for (const auto& [id, offset] : offsets) {
       const auto start = starts.find(id);
       if (start == starts.end() || offset >= start->second) continue;
+      only_single_offsets = only_single_offsets && start->second - offset == 1;
       add_to_lists(lists, id,
                    fmt::format("offsets {} to {}", offset.value(), start->second.value() - 1));
     }
     for (const std::string& list : lists) {
-      job.remark(word::kMissing, "group " + group.value(),
-                 "it will skip records that were trimmed, purged or expired: " + list +
-                     ". Its output and state may lack them, so reset the application and let it "
-                     "process its input again: see `moldau help restore#a-group-skips-records`");
+      job.remark(
+          word::kMissing, "group " + group.value(),
+          "it will skip records that were trimmed, purged or expired: " + list + ". " +
+              (only_single_offsets ? "In a topic with transactions, a single offset may be a "
+                                     "marker and no record. Otherwise its"
+                                   : "Its") +
+              " output and state may lack them, so reset the application and let it "
+              "process its input again: see `moldau help restore#a-group-skips-records`");
     }
   }
 }

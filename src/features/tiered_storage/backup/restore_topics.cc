@@ -12,12 +12,14 @@
 #include "backup/backup_file.h"
 #include "backup/copies.h"
 #include "backup/cut_tail.h"
+#include "backup/object_walk.h"
 #include "backup/restore.h"
 #include "backup/tiered.h"
 #include "base/endian.h"
 #include "base/number_text.h"
 #include "base/result.h"
 #include "config/link_settings.h"
+#include "config/topic_config.h"
 #include "controller/controller.h"
 #include "link_state/linked_topic.h"
 #include "security/fork_ticket.h"
@@ -44,6 +46,7 @@ struct Restoration {
   bool resumes_take_over = false;
   std::string problem;  // why it is not restored
   links::Offsets forked_at{};
+  std::map<std::size_t, base::Offset> expired_before{};
 
   [[nodiscard]] const OldTopic& old() const { return stored->topic; }
   [[nodiscard]] base::TopicId id() const {
@@ -260,6 +263,13 @@ rt::Task<> TopicRestore::adopt_nth(std::size_t index) {
   std::string& epoch = topic->plan.settings[std::string(links::kForkEpochKey)];
   epoch = std::to_string(std::max(base::parse_integer(epoch).value_or(0),
                                   std::int64_t{manifest->highest_epoch().value()} + 1));
+  const config::TopicConfig settings =
+      config::resolve_topic(job_->node()->publisher().layers(), topic->plan.settings);
+  if (!settings.cleanup_delete || settings.retention_time.count() < 0) co_return;
+  const tiering::Archive archive = job_->archive(prefix);
+  const base::Offset start = co_await start_after_expiry(
+      &archive, &kept, job_->loop().wall_now() - settings.retention_time.count());
+  topic->expired_before[place] = start;
 }
 
 // The old cluster's producers may go on here with their ids. It has leased blocks since its backup,
@@ -518,7 +528,8 @@ rt::Task<Outcome<RestoredTopics>> TopicRestore::run() {
     restored[topic.old().id] = {.id = topic.id(),
                                 .name = topic.old().name,
                                 .partition_count = topic.old().partitions,
-                                .partitions = topic.attempt.partitions};
+                                .partitions = topic.attempt.partitions,
+                                .expired_before = topic.expired_before};
   }
   co_await await_serving(&restored);
   co_return restored;

@@ -290,7 +290,8 @@ rt::Task<Outcome<void>> check_owner_is_gone(Job* job, const OldCluster* old) {
     co_return std::unexpected(fmt::format(
         "cluster {} still runs, so nothing was restored: a take-over would end its uploads for "
         "good. For a drill, leave out --take-over. For a planned move, stop its clients, run "
-        "`moldau tier sync` there, stop its nodes, and run this command again. --force takes the "
+        "`moldau tier sync` there until it exits with 0, stop its nodes, and run this command "
+        "again; topics that are not tiered come back empty. --force takes the "
         "objects from a running cluster",
         from));
   }
