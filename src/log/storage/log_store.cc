@@ -532,8 +532,13 @@ rt::Task<Result<void>> LogStore::remove(Log& log, bool as_stray) {
   // Checkpoints go by name: what they say of this log would be taken for the next one's.
   const auto forgotten = co_await state_->write_checkpoints(directory);
   // Not sooner: until then the renamed directory tells a start that nothing is lost.
+  // If they were not written, only its files go, which a full disk needs.
   if (outcome && !renamed->empty() && !as_stray) {
-    internal::delete_directory_later(*state_, *renamed, delay);
+    if (forgotten) {
+      internal::delete_directory_later(*state_, *renamed, delay);
+    } else {
+      internal::empty_directory_later(*state_, *renamed, delay);
+    }
   }
   if (outcome && !forgotten) outcome = forgotten;
   co_return outcome;

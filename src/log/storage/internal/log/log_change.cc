@@ -299,6 +299,14 @@ rt::Task<> delete_tree(StoreState& store, std::string path, base::Duration delay
   tell_if_left(*store.loop, path, removed);
 }
 
+rt::Task<> delete_contents(StoreState& store, std::string path, base::Duration delay) {
+  const auto files = co_await store.loop->disk().list_files(path);
+  if (!files) co_return;
+  std::vector<std::string> paths;
+  for (const rt::FileEntry& file : *files) paths.push_back(path + "/" + file.name);
+  co_await delete_later(store, std::move(paths), delay);
+}
+
 // How many of the oldest segments lie below `upto` and are finished.
 std::size_t retirable(const LogState& log, base::Offset upto) {
   std::size_t count = 0;
@@ -362,6 +370,10 @@ void delete_files_later(LogState& log, std::vector<std::string> paths) {
 
 void delete_directory_later(StoreState& store, std::string path, base::Duration delay) {
   store.scope.spawn(delete_tree(store, std::move(path), delay));
+}
+
+void empty_directory_later(StoreState& store, std::string path, base::Duration delay) {
+  store.scope.spawn(delete_contents(store, std::move(path), delay));
 }
 
 base::Duration deletion_delay(const LogState& log) {

@@ -53,6 +53,8 @@ void delete_files_later(LogState& log, std::vector<std::string> paths);
 // The same for a directory and all that is in it.
 void delete_directory_later(StoreState& store, std::string path,
                             base::Duration delay = base::Duration(0));
+// The same, but the directory itself stays until the next start.
+void empty_directory_later(StoreState& store, std::string path, base::Duration delay);
 // Everything a clean stop leaves behind; the log is not used afterwards.
 [[nodiscard]] rt::Task<Result<void>> close_files(LogState& log);
 
