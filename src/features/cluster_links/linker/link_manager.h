@@ -99,7 +99,7 @@ class LinkManager {
   // writable here. Such a source cannot be made to refuse writes, so producers may still have
   // written to it.
   rt::Task<> look_for_late_records(Round* round);
-  void note_sources(const Round& round, links::LinkNote& note) const;
+  void note_sources(const Round& round, links::LinkNote& note);
 
   // link_manager_source.cc
   rt::Task<std::string> find_topics(Round* round);
@@ -153,6 +153,8 @@ class LinkManager {
   // The error of the latest GroupCopier::copy(), or an empty string.
   std::string groups_problem_;
   base::Instant next_late_look_;
+  // The step at which a switchover has last seen its source fenced, and when.
+  std::map<base::TopicId, std::pair<std::int64_t, base::Instant>> seen_fences_;
   std::optional<links::LinkNote> note_;
   bool hurried_ = false;
   bool check_wanted_ = false;

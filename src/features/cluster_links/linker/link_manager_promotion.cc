@@ -19,6 +19,8 @@ constexpr base::Duration kLateLookMin = std::chrono::seconds(2);
 // So the look for late records takes about 2 KB/s.
 constexpr base::Duration kLateLookPerPartition = std::chrono::milliseconds(25);
 
+// No serving broker lags for longer, and a source that is restored has lower steps for good.
+constexpr base::Duration kFenceRemembered = std::chrono::seconds(30);
 // The leaders have deleted the records by then, and the source is fenced while followers take time.
 constexpr base::Milliseconds32 kTrimWaitMax{500};
 
@@ -234,7 +236,10 @@ rt::Task<> LinkManager::look_for_late_records(Round* round) {
   }
 }
 
-void LinkManager::note_sources(const Round& round, links::LinkNote& note) const {
+void LinkManager::note_sources(const Round& round, links::LinkNote& note) {
+  std::erase_if(seen_fences_, [&](const auto& seen) {
+    return round.began >= seen.second.second + kFenceRemembered;
+  });
   std::map<base::TopicName, const links::SourceTopic*> sources;
   for (const links::SourceTopic& source : round.topics) sources[source.name] = &source;
   for (links::TopicNote& topic : note.topics) {
@@ -244,7 +249,14 @@ void LinkManager::note_sources(const Round& round, links::LinkNote& note) const 
     if (source == sources.end() || planned == round.plans.end() || !local) continue;
     const config::Values& linked = source->second->linked;
     topic.source_is_kafka = is_apache_kafka(*source->second, planned->second);
-    const bool open = !linked.empty() && source->second->state.in<links::Open>();
+    const links::TopicState& state = source->second->state;
+    if (state.in<links::Fenced>() && local->state() == config::LinkState::kDraining) {
+      seen_fences_[source->second->id] = {state.step, loop_->now()};
+    }
+    // Another broker of the source may not have heard of that fence yet.
+    const auto fence = seen_fences_.find(source->second->id);
+    const bool is_outdated = fence != seen_fences_.end() && state.step < fence->second.first;
+    const bool open = !linked.empty() && state.in<links::Open>() && !is_outdated;
     if (open || topic.source_is_kafka) topic.open_source_step = local->step();
   }
 }
