@@ -28,5 +28,8 @@ inline constexpr std::int16_t kInlineIndexesLevel = 7;
 // From this level on, a commit may need several racks or regions. Release 0.14.0 supports levels up
 // to 7.
 inline constexpr std::int16_t kRackRulesLevel = 8;
+// From this level on, topics may be protected (moldau.retention.*), and share groups may make
+// records wait (moldau.share.*). Release 0.20.0 supports levels up to 8.
+inline constexpr std::int16_t kHoldsAndWaitsLevel = 9;
 
 }  // namespace moldau::metadata

@@ -153,7 +153,7 @@ ApiError check_values(const View& view, const Context& context, const ConfigReso
       return check_topic_configs(view.layers(), next, before);
     case ResourceType::kGroup: {
       const auto valid = config::check_group(view.layers(), next);
-      return valid ? ApiError() : invalid(valid.error());
+      return valid ? check_holds_and_waits(view, resource.type, next) : invalid(valid.error());
     }
     case ResourceType::kClientMetrics: {
       const auto valid = config::check_client_metrics(next);

@@ -149,6 +149,9 @@ ApiError update_one(const View& view, const Update& update,
     return refuse_level(update.feature, level, "Feature " + update.feature + " not found.");
   }
   if (update.feature == metadata::kMoldauVersionFeature) {
+    if (level < metadata::kHoldsAndWaitsLevel) {
+      if (ApiError error = check_no_holds_or_waits(view); error.failed()) return error;
+    }
     if (ApiError error = check_level_for_tiers(view, level); error.failed()) return error;
     if (level > 0 && level < metadata::kEncryptedLinksLevel) {
       if (ApiError error = check_no_encrypted_link(view); error.failed()) return error;

@@ -58,6 +58,26 @@ std::vector<std::string_view> topics_with_schema_keys(const metadata::Image& ima
   return topics;
 }
 
+bool is_key_of_holds_or_waits(metadata::ResourceType type, std::string_view key) {
+  return (type == metadata::ResourceType::kTopic && key.starts_with("moldau.retention.")) ||
+         (type == metadata::ResourceType::kGroup && key.starts_with("moldau.share."));
+}
+
+std::optional<std::string_view> key_of_holds_or_waits(metadata::ResourceType type,
+                                                      const config::Values& values) {
+  for (const auto& [key, value] : values) {
+    if (is_key_of_holds_or_waits(type, key)) return key;
+  }
+  return std::nullopt;
+}
+
+bool sets_hold_or_wait(const metadata::Record& record) {
+  const auto* set = std::get_if<wire::ConfigRecord>(&record.record);
+  return set != nullptr && set->value &&
+         is_key_of_holds_or_waits(static_cast<metadata::ResourceType>(set->resource_type),
+                                  set->name);
+}
+
 bool has_link_state(const metadata::Image& image) {
   for (const auto& [resource, values] : image.configs()) {
     for (const auto& [key, value] : *values) {
@@ -304,16 +324,39 @@ ApiError check_no_encrypted_link(const View& view) {
 ApiError check_no_schema_keys(const View& view) {
   const std::vector<std::string_view> topics = topics_with_schema_keys(view.image());
   if (topics.empty()) return {};
-  std::string named;
-  for (std::size_t i = 0; i < std::min(topics.size(), kLossesNamedMax); ++i) {
-    named.append(i == 0 ? "" : ", ").append(topics[i]);
-  }
-  if (topics.size() > kLossesNamedMax) {
-    named += " and " + std::to_string(topics.size() - kLossesNamedMax) + " more";
-  }
   return {.code = wire::ErrorCode::kInvalidUpdateVersion,
           .message = "These topics have settings moldau.schema.*, which need moldau.version 4: " +
-                     named + ". Delete those settings first."};
+                     first_of_names(topics) + ". Delete those settings first."};
+}
+
+ApiError check_holds_and_waits(const View& view, metadata::ResourceType type,
+                               const config::Values& settings) {
+  const auto key = key_of_holds_or_waits(type, settings);
+  if (!key) return {};
+  const std::string why = why_level_is_barred(view, metadata::kHoldsAndWaitsLevel, "0.21.0", "");
+  if (why.empty()) return {};
+  return {.code = wire::ErrorCode::kInvalidConfig, .message = std::string(*key) + " needs " + why};
+}
+
+ApiError check_no_holds_or_waits(const View& view) {
+  std::vector<std::string_view> topics;
+  std::vector<std::string_view> groups;
+  for (const auto& [resource, values] : view.image().configs()) {
+    if (!key_of_holds_or_waits(resource.type, *values)) continue;
+    (resource.type == metadata::ResourceType::kTopic ? topics : groups).push_back(resource.name);
+  }
+  if (topics.empty() && groups.empty()) return {};
+  std::string message;
+  if (!topics.empty()) {
+    message += "These topics have settings moldau.retention.*: " + first_of_names(topics) + ". ";
+  }
+  if (!groups.empty()) {
+    message += "These groups have settings moldau.share.*: " + first_of_names(groups) + ". ";
+  }
+  return {.code = wire::ErrorCode::kInvalidUpdateVersion,
+          .message = message +
+                     "Those need moldau.version 9, because an older release would ignore them. "
+                     "Unset them first."};
 }
 
 ApiError check_tier_id(const View& view, const config::Values& next, const config::Values& before) {
@@ -370,6 +413,10 @@ ApiError check_own_keys(const View& view, const config::Values& topic_settings) 
                          ". Upgrade every node to release 0.5.0 or later first."};
     }
   }
+  if (auto error = check_holds_and_waits(view, metadata::ResourceType::kTopic, topic_settings);
+      error.failed()) {
+    return error;
+  }
   for (const auto& [key, value] : topic_settings) {
     if (is_own_key(metadata::ResourceType::kTopic, key)) return check_first_state(view, key);
   }
@@ -406,6 +453,9 @@ void add_own_level(const View& view, std::vector<metadata::Record>& records) {
                    view.record(wire::FeatureLevelRecord{.name = std::string(kMoldauVersionFeature),
                                                         .feature_level = wanted}));
   };
+  // Only a command lowers this level.
+  if (now >= metadata::kHoldsAndWaitsLevel) return;
+  if (std::ranges::any_of(records, sets_hold_or_wait)) return go_to(metadata::kHoldsAndWaitsLevel);
   if (const auto level = level_for_rack_rules(view, records)) return go_to(*level);
   // Only a command lowers this level.
   if (now >= metadata::kTiersLevel) return;

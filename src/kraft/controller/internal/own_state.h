@@ -20,6 +20,12 @@ namespace moldau::controller {
 [[nodiscard]] ApiError check_no_encrypted_link(const View& view);
 // Returns an error if any topic has a setting moldau.schema.*, which forbids a downgrade.
 [[nodiscard]] ApiError check_no_schema_keys(const View& view);
+// Returns an error if `settings` have a topic's moldau.retention.* or a group's moldau.share.*, and
+// the cluster cannot have the moldau.version that those need.
+[[nodiscard]] ApiError check_holds_and_waits(const View& view, metadata::ResourceType type,
+                                             const config::Values& settings);
+// Returns an error if any topic or group has such a setting, which forbids an unsafe downgrade too.
+[[nodiscard]] ApiError check_no_holds_or_waits(const View& view);
 // Checks a change of the cluster-wide broker settings from `before` to `next`. Returns an error if
 // it replaces moldau.tier.id, or sets it while the cluster cannot use tiered storage.
 [[nodiscard]] ApiError check_tier_id(const View& view, const config::Values& next,

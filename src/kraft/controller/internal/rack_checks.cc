@@ -4,24 +4,13 @@
 #include <utility>
 #include <variant>
 
+#include "base/assert.h"
 #include "config/rack_settings.h"
 #include "metadata/kafka_tier.h"
 #include "metadata/moldau_version.h"
 
 namespace moldau::controller {
 namespace {
-
-// An error names so many topics, and counts the others.
-constexpr std::size_t kRackTopicsNamedMax = 20;
-
-std::string first_of_names(const std::vector<std::string_view>& names) {
-  std::string text;
-  for (std::size_t i = 0; i < std::min(names.size(), kRackTopicsNamedMax); ++i) {
-    text.append(i == 0 ? "" : ", ").append(names[i]);
-  }
-  if (names.size() <= kRackTopicsNamedMax) return text;
-  return text + " and " + std::to_string(names.size() - kRackTopicsNamedMax) + " more";
-}
 
 // Collects the topics of which some partition has too few racks, once its move has ended.
 class ShortTopics {
@@ -90,24 +79,8 @@ std::string why_no_first_rule(const View& view, std::string_view holder) {
     return needs + "eligible leader replicas. Run moldau cluster features upgrade " +
            std::string(metadata::kElrFeature) + "=1 first.";
   }
-  if (metadata::rack_rules_count(view.image())) return {};
-  if (auto why =
-          reason_not_supported(view, metadata::kMoldauVersionFeature, metadata::kRackRulesLevel)) {
-    if (why->ends_with('.')) why->pop_back();
-    return needs + "moldau.version 8: " + *why + ". Every node must run release 0.15.0 or later.";
-  }
-  if (const auto topic = metadata::any_tiered_topic(view.image());
-      topic && !metadata::has_own_tier(view.image())) {
-    return needs + "moldau.version 8, but the topic " + *topic +
-           " is in Apache Kafka's tiered storage. Copy such topics with moldau link and delete "
-           "them first.";
-  }
-  const std::string holders = holders_of_rack_rules(view.image());
-  if (holders.empty() || holders == holder) return {};
-  return needs + "moldau.version 8, at which the values that an older release has stored for " +
-         holders +
-         " would begin to count. Unset them, or run moldau cluster features upgrade "
-         "moldau.version=8 first.";
+  const std::string why = why_level_is_barred(view, metadata::kRackRulesLevel, "0.15.0", holder);
+  return why.empty() ? why : needs + why;
 }
 
 ApiError refusal_if(std::string why, wire::ErrorCode code) {
@@ -123,6 +96,40 @@ std::string_view holder_name(const metadata::ConfigResource& resource) {
 }
 
 }  // namespace
+
+std::string first_of_names(const std::vector<std::string_view>& names) {
+  constexpr std::size_t kNamedMax = 20;
+  std::string text;
+  for (std::size_t i = 0; i < std::min(names.size(), kNamedMax); ++i) {
+    text.append(i == 0 ? "" : ", ").append(names[i]);
+  }
+  if (names.size() <= kNamedMax) return text;
+  return text + " and " + std::to_string(names.size() - kNamedMax) + " more";
+}
+
+std::string why_level_is_barred(const View& view, std::int16_t level, std::string_view release,
+                                std::string_view holder) {
+  ASSERT(level >= metadata::kRackRulesLevel);
+  const metadata::Image& image = view.image();
+  if (image.feature_level(metadata::kMoldauVersionFeature) >= level) return {};
+  const std::string named = "moldau.version " + std::to_string(level);
+  if (auto why = reason_not_supported(view, metadata::kMoldauVersionFeature, level)) {
+    if (why->ends_with('.')) why->pop_back();
+    return named + ": " + *why + ". Every node must run release " + std::string(release) +
+           " or later.";
+  }
+  if (const auto topic = metadata::any_tiered_topic(image);
+      topic && !metadata::has_own_tier(image)) {
+    return named + ", but the topic " + *topic +
+           " is in Apache Kafka's tiered storage. Copy such topics with moldau link and delete "
+           "them first.";
+  }
+  const std::string holders = metadata::rack_rules_count(image) ? "" : holders_of_rack_rules(image);
+  if (holders.empty() || holders == holder) return {};
+  return named + ", at which the values that an older release has stored for " + holders +
+         " would begin to count: a minimum of racks or regions. Unset them, or run moldau cluster "
+         "features upgrade moldau.version=8 first.";
+}
 
 std::string holders_of_rack_rules(const metadata::Image& image) {
   std::vector<std::string_view> names;
