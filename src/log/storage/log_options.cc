@@ -23,6 +23,7 @@ LogOptions log_options(const config::TopicConfig& topic, LogSync sync) {
           .cleanup_delete = topic.cleanup_delete && !suspended,
           .cleanup_compact = topic.cleanup_compact || suspended,
           .compaction_suspended = suspended,
+          .protected_age = topic.protection.protected_age(),
           .min_dirty_ratio = topic.min_cleanable_dirty_ratio,
           .min_compaction_lag = topic.min_compaction_lag,
           .max_compaction_lag = topic.max_compaction_lag,

@@ -44,6 +44,8 @@ struct LogOptions {
   bool cleanup_delete = true;
   bool cleanup_compact = false;
   bool compaction_suspended = false;  // the log may have a compacted one's gaps, and gets no more
+  // Compaction touches no segment with a younger record, not even one that it has been through.
+  base::Milliseconds64 protected_age{0};
   double min_dirty_ratio = 0.5;
   base::Milliseconds64 min_compaction_lag{0};
   base::Milliseconds64 max_compaction_lag{INT64_MAX};

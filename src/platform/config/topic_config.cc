@@ -215,6 +215,7 @@ TopicConfig resolve_topic(const Layers& broker, const Values& overrides) {
   topic.inherited_epoch = static_cast<std::int32_t>(std::clamp<std::int64_t>(
       base::parse_integer(text_at(overrides, kRestoredProducersKey)).value_or(-1), -1, INT32_MAX));
   topic.link = topic_link_of(overrides);
+  topic.protection = protection_of(overrides);
   topic.unreadable_key = find_unreadable(broker, overrides);
   if (topic.unreadable_key.ends_with("cleanup.policy")) {
     // The default's rules, such as "records need a key", may not be this topic's.

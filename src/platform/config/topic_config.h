@@ -11,6 +11,7 @@
 
 #include "base/time.h"
 #include "config/link_settings.h"
+#include "config/protection.h"
 #include "config/value.h"
 
 namespace moldau::config {
@@ -80,6 +81,7 @@ struct TopicConfig {
   std::int32_t fork_epoch = 0;        // 0: the topic is no fork
   std::int32_t inherited_epoch = -1;  // kRestoredProducersKey; -1: the topic is not restored
   TopicLink link;
+  Protection protection;  // protect() brings the other fields into line with it
   // The broker's, for all topics; here so that a change reaches the logs like any other.
   base::Milliseconds64 producer_id_expiration{86'400'000};
   // A key of the topic, or of the broker in its place, whose stored value does not parse; empty

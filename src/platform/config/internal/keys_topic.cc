@@ -110,6 +110,21 @@ constexpr Key kTopicRows[] = {
      "In how many regions a record must be before it is committed; 1 is no rule.", true},
     {"moldau.leader.racks", Type::kList, "", any(), Importance::kMedium, Update::kClusterWide,
      kHonoured, "The racks or regions that should lead, best first.", true},
+    {"moldau.retention.holds", Type::kList, "", words(), Importance::kMedium, Update::kClusterWide,
+     kHonoured,
+     "Experimental. The names of holds. While the topic has one, no record is deleted. Only "
+     "SUBTRACT releases a hold.",
+     true},
+    {"moldau.retention.min.ms", Type::kLong, "-1", at_least(-1), Importance::kMedium,
+     Update::kClusterWide, kHonoured,
+     "Experimental. No younger record is deleted, and the topic cannot be deleted or trimmed; -1 "
+     "for no minimum.",
+     true},
+    {"moldau.retention.lock", Type::kString, "false", any(), Importance::kMedium,
+     Update::kClusterWide, kHonoured,
+     "Experimental. true, or the millisecond at which the lock ends. Until then "
+     "moldau.retention.min.ms only rises, also for super users.",
+     true},
     {"moldau.link.state", Type::kString, kNull, any(), Importance::kLow, Update::kReadOnly,
      kHonoured, "Why clients may not write the topic. Only links set it.", true},
     {"moldau.link.name", Type::kString, kNull, any(), Importance::kLow, Update::kReadOnly,
