@@ -44,6 +44,9 @@ enum class PlantedBug : std::uint8_t {
   kReleaseAccepts,     // a released record counts as accepted
   kAcceptNotStored,    // accepted records behind the start offset are left out of the stored state
   kUnsentDeliveryCounts,  // records count as delivered although no response has carried them
+  kOrderNotFenced,        // a record leaves before the end of its key's last one is stored
+  kUnknownKeyPassed,      // a record whose key is not read yet holds up no other
+  kBackoffForgotten,      // a leader that loads the state delivers failed records at once
   // Of transactions.
   kEveryProduceVerified,       // a batch that comes after its transaction's end opens another
   kEndTxnOfAnyEpoch,           // a delayed EndTxn ends the producer's next transaction

@@ -77,6 +77,10 @@ ShareGroupSettings resolve_share_group(const Layers& broker, const Values& own) 
   const auto flag = [&](std::string_view key) {
     return stored_share_value<bool>(Scope::kGroup, own, key);
   };
+  const auto time = [&](std::string_view key) {
+    const auto number = stored_share_value<std::int64_t>(Scope::kGroup, own, key).value_or(-1);
+    return number < 0 ? std::nullopt : std::optional(base::Milliseconds64(number));
+  };
   ShareGroupSettings settings;
   settings.lock_duration =
       base::Milliseconds64(bounded_share_number(broker, own, "record.lock.duration.ms"));
@@ -85,6 +89,10 @@ ShareGroupSettings resolve_share_group(const Layers& broker, const Values& own) 
   settings.offset_reset = offset_reset_of(text("share.auto.offset.reset"));
   settings.read_committed = text("share.isolation.level") == "read_committed";
   settings.renews = flag("share.renew.acknowledge.enable").value_or(true);
+  settings.backoff = time("moldau.share.backoff.ms").value_or(settings.backoff);
+  settings.backoff_max = time("moldau.share.backoff.max.ms").value_or(settings.backoff_max);
+  settings.orders_by_key = text("moldau.share.order") == "key";
+  settings.delay = time("moldau.share.delay.ms");
   settings.dead_letter_topic = text(kDeadLetterTopicKey);
   settings.dead_letter_copies_record = flag(kDeadLetterCopyKey).value_or(false);
   settings.dead_letter_prefix =

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "base/time.h"
@@ -29,6 +30,11 @@ struct ShareGroupSettings {
   ShareOffsetReset offset_reset;
   bool read_committed = false;
   bool renews = true;
+
+  base::Milliseconds64 backoff{0};  // after the first failed delivery
+  base::Milliseconds64 backoff_max{300'000};
+  bool orders_by_key = false;
+  std::optional<base::Milliseconds64> delay;  // after a record's timestamp
 
   std::string dead_letter_topic;  // empty for none
   bool dead_letter_copies_record = false;

@@ -32,6 +32,22 @@ TEST(ShareSettings, AGroupHasTheBrokersValuesUnlessItHasItsOwn) {
   EXPECT_TRUE(own.read_committed && !own.renews);
 }
 
+TEST(ShareSettings, RecordsWaitOnlyInAGroupThatSaysSo) {
+  const ShareGroupSettings plain = resolve_share_group({}, {{"moldau.share.delay.ms", "-1"}});
+  EXPECT_EQ(plain.backoff.count(), 0);
+  EXPECT_EQ(plain.backoff_max, std::chrono::minutes(5));
+  EXPECT_FALSE(plain.orders_by_key || plain.delay);
+
+  const ShareGroupSettings own = resolve_share_group({}, {{"moldau.share.backoff.ms", "2000"},
+                                                          {"moldau.share.backoff.max.ms", "9000"},
+                                                          {"moldau.share.order", "key"},
+                                                          {"moldau.share.delay.ms", "0"}});
+  EXPECT_EQ(own.backoff, std::chrono::seconds(2));
+  EXPECT_EQ(own.backoff_max, std::chrono::seconds(9));
+  EXPECT_TRUE(own.orders_by_key);
+  EXPECT_EQ(own.delay, base::Milliseconds64(0));
+}
+
 TEST(ShareSettings, AGroupMayBeginSomeTimeAgo) {
   const auto reset = [](const std::string& text) {
     return resolve_share_group({}, {{"share.auto.offset.reset", text}}).offset_reset;
