@@ -180,3 +180,5 @@ def test_the_example(folder):
                           timeout=2 * WAIT_SECONDS_MAX, check=False)
     expect(done.returncode == 0 and "all 1000 records came back" in done.stdout,
            done.stdout + done.stderr)
+    expect("protects its records" in done.stderr and "player 17: 0" not in done.stdout
+           and "player 17 now: 0" in done.stdout, done.stdout + done.stderr)
