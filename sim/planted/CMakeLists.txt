@@ -31,7 +31,7 @@ add_test_binary(sim_planted_test TIER sim OPTIMISED
           ${src}/features/lookups/lookup/key_index.cc
           ${src}/features/lookups/lookup/key_index_find.cc
           ${src}/broker/membership/broker_session.cc
-          ${src}/features/queues/share/deliveries.cc
+          ${src}/features/queues/share/deliveries.cc ${src}/features/queues/share/schedule.cc
           ${src}/features/queues/share_leader/read_ahead.cc
           ${tiering}/archive.cc ${tiering}/tiered_log_copy.cc
           ${tiering}/tiered_log_free.cc ${src}/log/storage/log_change.cc

@@ -18,6 +18,8 @@ struct Span {
   Offsets offsets;
 };
 
+constexpr base::Offset kNoEnd{std::numeric_limits<std::int64_t>::max()};
+
 bool is_complete(State state) { return state == State::kAcknowledged || state == State::kArchived; }
 bool is_settled(State state) { return is_complete(state) || state == State::kArchiving; }
 
@@ -53,7 +55,8 @@ class Deliveries::Picker {
       : rules_(&deliveries.rules_),
         batches_(stretch.batches),
         terms_(&terms),
-        untouched_(deliveries.end()),
+        // A plan has nothing beyond the window.
+        untouched_(rules_->is_scheduled() ? kNoEnd : deliveries.end()),
         room_(rules_->locks_max - deliveries.in_flight_),
         batch_(std::ranges::partition_point(
             batches_, [from](const LogBatch& batch) { return batch.offsets.end <= from; })) {}
@@ -118,6 +121,8 @@ class Deliveries::Picker {
     if (new_batch) {
       acquisition.batches.push_back(place);
       acquisition.bytes += batch_->bytes;
+      acquisition.carried += batch_->offsets.size();
+      acquisition.upto = batch_->offsets.end;
     }
     if (fresh) room_ -= size;
     return !company && size == offsets.size();
@@ -144,7 +149,7 @@ void Deliveries::Range::give_back() {
   holder = nullptr;
 }
 
-Deliveries::Deliveries(const Stored& stored, const Rules& rules)
+Deliveries::Deliveries(const Stored& stored, const Rules& rules, base::Instant now)
     : rules_(rules), start_(stored.start) {
   for (const StoredRange& range : disjoint_ranges(stored)) {
     // Acquisitions are not stored, so the offsets of a gap were in flight: they are available.
@@ -156,11 +161,30 @@ Deliveries::Deliveries(const Stored& stored, const Rules& rules)
                        .state = is_settled(range.state) ? range.state : State::kAvailable,
                        .count = count,
                        .rejected = count < rules.delivery_count_limit});
+    if (!base::planted(base::PlantedBug::kBackoffForgotten)) begin_backoff(ranges_.back(), now);
   }
   tidy();
 }
 
+void Deliveries::set_rules(const Rules& rules) {
+  if (rules == rules_) return;
+  for (Range& range : ranges_) {
+    if (!range.backs_off()) continue;
+    range.deadline =
+        range.deadline + (rules.backoff_after(range.count) - rules_.backoff_after(range.count));
+  }
+  rules_ = rules;
+  if (!rules_.is_scheduled()) schedule_ = {};
+  tidy();
+}
+
+Waiting Deliveries::waiting() const {
+  return {.backoff = backing_off_, .delay = plan_.waiting.delay, .key = plan_.waiting.key};
+}
+
 std::optional<base::Offset> Deliveries::next_offset() const {
+  if (!plan_.ready.empty()) return plan_.ready.front().offsets.first;
+  if (rules_.is_scheduled()) return plan_.unknown;
   if (first_available_) return first_available_;
   if (in_flight_ >= rules_.locks_max) return std::nullopt;
   return end();
@@ -191,11 +215,15 @@ void Deliveries::change_ranges(std::span<const Item> items, Change change) {
 Acquisition Deliveries::acquire(const Stretch& stretch, const AcquireTerms& terms) {
   const std::optional<base::Offset> from = next_offset();
   if (!from || !stretch.offsets.contains(*from)) return {};
+  if (*from < terms.from) return {.ranges = {}, .batches = {}, .complete = true};
   Picker picker(*this, stretch, terms, *from);
   const base::Offset upto = stretch.offsets.end;
-  bool more = true;
+  for (const Unfinished& ready : plan_.ready) {
+    if (!picker.offer({ready.offsets.first, std::min(ready.offsets.end, upto)}, ready.count)) break;
+  }
+  bool more = !rules_.is_scheduled();
   for (auto range = ranges_.begin(); more && range != ranges_.end(); ++range) {
-    if (range->state != State::kAvailable || range->awaited) continue;
+    if (range->state != State::kAvailable || range->awaited || range->backs_off()) continue;
     more = picker.offer({range->first, std::min(range->end, upto)}, range->count);
   }
   if (more) picker.offer({end(), upto}, 0);
@@ -209,6 +237,41 @@ Acquisition Deliveries::acquire(const Stretch& stretch, const AcquireTerms& term
     range.holder = terms.holder;
   });
   return std::move(picker.acquisition);
+}
+
+void Deliveries::learn(const Outline& outline) {
+  if (!plan_.unknown || !outline.offsets.contains(*plan_.unknown)) return;
+  base::Offset at = *plan_.unknown;
+  schedule_.learn(outline, at);
+  for (const Offsets& awaited : outline.awaited) await(awaited);
+  std::vector<Span> gaps;
+  for (const RecordOutline& record : outline.records) {
+    if (at < record.offset) gaps.push_back({{at, record.offset}});
+    at = std::max(at, record.offset + 1);
+  }
+  if (at < outline.offsets.end) gaps.push_back({{at, outline.offsets.end}});
+  if (end() < outline.offsets.end) ranges_.push_back({end(), outline.offsets.end});
+  change_ranges<Span>(gaps, [this](Range& range, const Span&) {
+    if (range.state == State::kAvailable && !range.awaited) settle(range, State::kArchived);
+  });
+}
+
+void Deliveries::forget_outlines() {
+  schedule_ = {};
+  make_plan();
+}
+
+bool Deliveries::set_time(base::Timestamp time) {
+  const bool went_back = time < std::exchange(time_, time);
+  const bool is_due = plan_.next_due && *plan_.next_due <= time;
+  if (went_back || is_due) make_plan();
+  return is_due;
+}
+
+std::optional<std::uint64_t> Deliveries::fence() const {
+  if (base::planted(base::PlantedBug::kOrderNotFenced)) return std::nullopt;
+  if (!rules_.ordered || stored_version_ == version_) return std::nullopt;
+  return version_;
 }
 
 bool Deliveries::deliver(const Holder& holder, std::span<const Acquired> ranges,
@@ -233,7 +296,7 @@ bool Deliveries::deliver(const Holder& holder, std::span<const Acquired> ranges,
 void Deliveries::give_back(const Holder& holder) {
   for (Range& range : ranges_) {
     if (!range.is_reserved_for(holder)) continue;
-    base::planted(base::PlantedBug::kUnsentDeliveryCounts) ? unlock(range) : range.give_back();
+    base::planted(base::PlantedBug::kUnsentDeliveryCounts) ? unlock(range, {}) : range.give_back();
   }
   tidy();
 }
@@ -285,7 +348,7 @@ std::expected<void, Refusal> Deliveries::acknowledge(std::string_view member,
         if (base::planted(base::PlantedBug::kReleaseAccepts)) {
           return settle(range, State::kAcknowledged);
         }
-        return unlock(range);
+        return unlock(range, now);
       case AckType::kReject:
         if (base::planted(base::PlantedBug::kDeadLetterSkipped)) {
           return settle(range, State::kArchived);
@@ -306,29 +369,42 @@ void Deliveries::settle(Range& range, State state) {
   range.deadline = base::kNever;
 }
 
-void Deliveries::unlock(Range& range) {
-  if (range.count < rules_.delivery_count_limit) return settle(range, State::kAvailable);
+void Deliveries::begin_backoff(Range& range, base::Instant now) const {
+  const base::Milliseconds64 wait = rules_.backoff_after(range.count);
+  if (range.state == State::kAvailable && wait.count() > 0) range.deadline = now + wait;
+}
+
+void Deliveries::unlock(Range& range, base::Instant now) {
+  if (range.count < rules_.delivery_count_limit) {
+    settle(range, State::kAvailable);
+    return begin_backoff(range, now);
+  }
   tally_.at_limit += range.size();
   range.rejected = false;
   settle(range, rules_.dead_letters ? State::kArchiving : State::kArchived);
 }
 
-void Deliveries::release(std::uint64_t session) {
+void Deliveries::release(std::uint64_t session, base::Instant now) {
   for (Range& range : ranges_) {
     if (range.holder == nullptr || range.holder->session != session) continue;
-    range.is_reserved() ? range.give_back() : unlock(range);
+    range.is_reserved() ? range.give_back() : unlock(range, now);
   }
   tidy();
 }
 
-void Deliveries::expire(base::Instant now) {
-  if (now < wake_at_) return;
+bool Deliveries::expire(base::Instant now) {
+  if (now < wake_at_) return false;
   for (Range& range : ranges_) {
     if (range.deadline > now) continue;
+    if (range.backs_off()) {
+      range.deadline = base::kNever;
+      continue;
+    }
     tally_.expired += range.size();
-    unlock(range);
+    unlock(range, now);
   }
   tidy();
+  return true;
 }
 
 void Deliveries::pass_log_start(base::Offset log_start) {
@@ -356,6 +432,7 @@ void Deliveries::await(Offsets offsets) {
 
 bool Deliveries::stop_awaiting(base::Offset from) {
   if (awaited_upto_ <= from) return false;
+  schedule_.forget(from);
   const std::array decided{Span{{from, awaited_upto_}}};
   change_ranges<Span>(decided, [](Range& range, const Span&) { range.awaited = false; });
   touch();
@@ -427,37 +504,75 @@ bool Deliveries::is_behind(const Stored& stored) const {
 
 Tally Deliveries::take_tally() { return std::exchange(tally_, {}); }
 
+void Deliveries::count(const Range& range) {
+  if (range.awaited) {
+    awaited_upto_ = range.end;
+  } else if (range.backs_off()) {
+    backing_off_ += range.size();
+  } else if (range.state == State::kAvailable && !first_available_) {
+    first_available_ = range.first;
+  }
+  if (range.state == State::kAvailable && rules_.backoff_after(range.count).count() > 0) {
+    has_retries_ = true;
+  }
+  if (range.state == State::kAcquired) locked_ += range.size();
+  if (range.state == State::kArchiving) archiving_ += range.size();
+  wake_at_ = std::min(wake_at_, range.deadline);
+}
+
+void Deliveries::make_plan() {
+  plan_ = {};
+  if (!rules_.is_scheduled()) return;
+  using enum Unfinished::Kind;
+  std::vector<Unfinished> unfinished;
+  unfinished.reserve(ranges_.size() + 1);
+  Rules rules = rules_;
+  rules.locks_max -= excess_letters_;
+  for (const Range& range : ranges_) {
+    if (is_settled(range.state)) continue;
+    const bool busy = range.state == State::kAcquired || range.backs_off();
+    unfinished.push_back({{range.first, range.end},
+                          range.count,
+                          range.awaited ? kAwaited : (busy ? kBusy : kAvailable)});
+  }
+  unfinished.push_back({{end(), kNoEnd}});
+  plan_ = schedule_.plan(unfinished, rules, time_);
+}
+
 void Deliveries::tidy() {
   first_available_.reset();
-  in_flight_ = locked_ = archiving_ = 0;
+  in_flight_ = locked_ = archiving_ = backing_off_ = excess_letters_ = 0;
+  has_retries_ = false;
   awaited_upto_ = base::Offset(0);
   wake_at_ = base::kNever;
   while (!ranges_.empty() && ranges_.back().state == State::kAvailable &&
          ranges_.back().count == 0 && !ranges_.back().awaited) {
     ranges_.pop_back();
   }
+  const bool waits = rules_.lets_records_wait();
   std::size_t kept = 0;
+  std::size_t letter_ranges = 0;
   bool before_work = true;  // no range so far is for a member to finish
   for (Range& range : ranges_) {
     if (kept == 0 && is_complete(range.state)) {
       start_ = range.end;
       continue;
     }
-    if (range.awaited) {
-      awaited_upto_ = range.end;
-    } else if (range.state == State::kAvailable && !first_available_) {
-      first_available_ = range.first;
-    }
-    if (range.state == State::kAcquired) locked_ += range.size();
-    if (range.state == State::kArchiving) archiving_ += range.size();
+    count(range);
     before_work =
         before_work && (is_settled(range.state) || range.awaited) && kept < kRangesBehindLettersMax;
     // Offsets without a record take no lock, or one aborted transaction could use all of them.
-    if (!range.has_no_record() && !range.awaited && !before_work) in_flight_ += range.size();
-    wake_at_ = std::min(wake_at_, range.deadline);
-    // A replica may be away for days. The coordinator keeps the higher count and state, so it
-    // joins these ranges too.
-    if (before_work && awaited_upto_ > start_ && is_complete(range.state) &&
+    bool takes_locks = !range.has_no_record() && !before_work;
+    // One record that waits would otherwise stop its partition.
+    if (waits) takes_locks = !is_settled(range.state);
+    if (waits && range.state == State::kArchiving && ++letter_ranges > kRangesBehindLettersMax) {
+      excess_letters_ += range.size();
+      takes_locks = true;
+    }
+    if (takes_locks && !range.awaited) in_flight_ += range.size();
+    // A record may wait, and a replica be away, for days. The coordinator keeps the higher count
+    // and state, so it joins these ranges too.
+    if ((waits || (before_work && awaited_upto_ > start_)) && is_complete(range.state) &&
         is_complete(ranges_[kept - 1].state)) {
       Range& before = ranges_[kept - 1];
       range.state = before.state = std::max(range.state, before.state);
@@ -471,6 +586,7 @@ void Deliveries::tidy() {
     }
   }
   ranges_.resize(kept);
+  make_plan();
 }
 
 }  // namespace moldau::share

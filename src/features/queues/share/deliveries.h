@@ -18,6 +18,8 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "share/acknowledgements.h"
+#include "share/rules.h"
+#include "share/schedule.h"
 #include "share/stored_state.h"
 #include "wire/error_code.h"
 
@@ -26,15 +28,6 @@ namespace moldau::share {
 // Finished ranges behind a dead letter that waits. So many take no locks, and the queue goes on.
 // Behind awaited offsets they are joined, and do not reach this number.
 inline constexpr std::size_t kRangesBehindLettersMax = 2000;
-
-// Of the group. They may change at any time.
-struct Rules {
-  base::Duration lock_duration{0};
-  std::int32_t delivery_count_limit = 0;
-  std::int64_t locks_max = 0;
-  bool renews = true;
-  bool dead_letters = false;
-};
 
 // Each request has its own.
 struct Holder {
@@ -63,6 +56,7 @@ struct AcquireTerms {
   std::size_t bytes_max = 0;
   bool first_may_exceed = false;  // bytes_max does not keep the first batch out
   bool has_records = false;       // of this partition, for the same response
+  base::Offset from{0};           // the batches of that response end here, and must ascend
 };
 
 struct Acquired {
@@ -79,8 +73,10 @@ struct Acquisition {
   std::vector<Acquired> ranges;
   std::vector<std::size_t> batches;  // their places in the stretch
   std::int64_t records = 0;
+  std::int64_t carried = 0;  // the offsets of its batches, acquired or not
   std::size_t bytes = 0;
   bool complete = false;  // a further stretch must not be added to it
+  base::Offset upto{0};   // where its last batch ends
 };
 
 struct Refusal {
@@ -102,18 +98,38 @@ struct Tally {
 
 class Deliveries {
  public:
-  // The batches may have gaps, overlap and reach below the start offset.
-  Deliveries(const Stored& stored, const Rules& rules);
-  void set_rules(const Rules& rules) { rules_ = rules; }
+  // The batches may have gaps, overlap and reach below the start offset. No back-off is stored, so
+  // each begins again at `now`.
+  Deliveries(const Stored& stored, const Rules& rules, base::Instant now);
+  // A back-off that runs gets its new length.
+  void set_rules(const Rules& rules);
 
   [[nodiscard]] base::Offset start() const { return start_; }
   // No offset from here on has been delivered.
   [[nodiscard]] base::Offset end() const { return ranges_.empty() ? start_ : ranges_.back().end; }
-  // Where the next acquisition begins. Nothing while the locks are used up.
+  // Where the next acquisition begins, or else unknown_offset(). Nothing while the locks are used
+  // up, or all records of the window wait.
   [[nodiscard]] std::optional<base::Offset> next_offset() const;
   [[nodiscard]] std::int64_t locked() const { return locked_; }
   [[nodiscard]] std::int64_t archiving() const { return archiving_; }
   [[nodiscard]] base::Instant wake_at() const { return wake_at_; }
+  [[nodiscard]] Waiting waiting() const;
+  // Whether an available record would get a back-off from the next load.
+  [[nodiscard]] bool has_retries() const { return has_retries_; }
+
+  // With order or delay, no record from this offset on is acquired before learn() has had it.
+  [[nodiscard]] std::optional<base::Offset> unknown_offset() const { return plan_.unknown; }
+  // Also archives the offsets without a record. It ignores an outline that lacks unknown_offset().
+  void learn(const Outline& outline);
+  // The log will show other records than those that were learned.
+  void forget_outlines();
+  [[nodiscard]] const Schedule& schedule() const { return schedule_; }
+  // The cluster's time, for the delay. It may go back. True when a record has become due.
+  bool set_time(base::Timestamp time);
+  [[nodiscard]] std::optional<base::Timestamp> next_due() const { return plan_.next_due; }
+  // The version that has to be stored before the records leave that are reserved now. Otherwise a
+  // crash could bring back an earlier record of their key.
+  [[nodiscard]] std::optional<std::uint64_t> fence() const;
 
   // Acquires from next_offset() on, if the stretch has that, and archives the offsets without a
   // record on its way. With records_max = 0 it does only that. The records are only reserved: the
@@ -130,8 +146,9 @@ class Deliveries {
                                                          std::span<const Acknowledgement> runs,
                                                          base::Instant now);
   // What is only reserved for the session is given back.
-  void release(std::uint64_t session);
-  void expire(base::Instant now);
+  void release(std::uint64_t session, base::Instant now);
+  // Ends locks and back-offs. True when it has ended any.
+  bool expire(base::Instant now);
   void pass_log_start(base::Offset log_start);
   // The log lacks these records, and another replica may have them. They stay unfinished, also in
   // the stored state, and hold up no others: no acquisition and no dead letter asks for them.
@@ -166,10 +183,13 @@ class Deliveries {
     bool awaited = false;
     std::uint64_t version = 0;  // of its last change that has to be stored
     std::shared_ptr<const Holder> holder = nullptr;
-    base::Instant deadline = base::kNever;
+    base::Instant deadline = base::kNever;  // of its lock, or of its back-off
 
     [[nodiscard]] std::int64_t size() const { return end - first; }
     [[nodiscard]] bool has_no_record() const { return state == State::kArchived && count == 0; }
+    [[nodiscard]] bool backs_off() const {
+      return state == State::kAvailable && deadline != base::kNever;
+    }
     [[nodiscard]] bool is_reserved() const {
       return state == State::kAcquired && deadline == base::kNever;
     }
@@ -187,9 +207,12 @@ class Deliveries {
   [[nodiscard]] std::expected<void, Refusal> check(std::string_view member,
                                                    std::span<const Acknowledgement> runs) const;
   void settle(Range& range, State state);
-  void unlock(Range& range);
+  void unlock(Range& range, base::Instant now);
+  void begin_backoff(Range& range, base::Instant now) const;
   // Moves the start offset, joins equal ranges, and counts. After each change.
   void tidy();
+  void count(const Range& range);
+  void make_plan();
 
   Rules rules_;
   base::Offset start_;
@@ -198,11 +221,17 @@ class Deliveries {
   std::uint64_t version_ = 0;
   std::uint64_t stored_version_ = 0;
   Tally tally_;
+  Schedule schedule_;  // empty without order and delay
+  base::Timestamp time_{0};
   // These follow from the ranges.
+  Plan plan_;
   std::optional<base::Offset> first_available_;
   std::int64_t in_flight_ = 0;  // what counts against the limit of locks
   std::int64_t locked_ = 0;
   std::int64_t archiving_ = 0;
+  std::int64_t backing_off_ = 0;
+  std::int64_t excess_letters_ = 0;  // of in_flight_, when records may wait
+  bool has_retries_ = false;
   base::Offset awaited_upto_{0};
   base::Instant wake_at_ = base::kNever;
 };

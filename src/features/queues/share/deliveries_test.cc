@@ -28,7 +28,7 @@ class DeliveriesTest : public testing::Test {
     }
   }
 
-  void load(const Stored& stored) { deliveries = Deliveries(stored, rules); }
+  void load(const Stored& stored) { deliveries = Deliveries(stored, rules, now); }
 
   // Like "0-9:1 20-24:2": offsets and delivery counts.
   std::string acquire(std::int64_t records, const std::shared_ptr<const Holder>& holder) {
@@ -58,7 +58,7 @@ class DeliveriesTest : public testing::Test {
   std::int64_t start() const { return deliveries.start().value(); }
 
   Rules rules{.lock_duration = 30s, .delivery_count_limit = 5, .locks_max = 100};
-  Deliveries deliveries{stored_from(0), rules};
+  Deliveries deliveries{stored_from(0), rules, {}};
   std::vector<LogBatch> log;
   AcquireTerms terms{.holder = {}, .batch_size = 500, .bytes_max = 1 << 20};
   Acquisition last;
@@ -138,7 +138,7 @@ TEST_F(DeliveriesTest, APartOfABatchIsReleasedAlone) {
   terms.strict = true;
   EXPECT_EQ(acquire(4), "0-3:1");
   EXPECT_EQ(acquire(4, bob), "4-7:1");
-  deliveries.release(bob->session);
+  deliveries.release(bob->session, now);
   settle(1, 2, kRelease);
   EXPECT_EQ(acquire(7, bob), "1-1:2 4-7:2 8-9:1");
   EXPECT_EQ(last.batches.size(), 1U);
@@ -261,7 +261,7 @@ TEST_F(DeliveriesTest, OnlyAResponseThatIsSentCounts) {
   EXPECT_EQ(acquire(10, bob), "0-9:1");
   deliveries.give_back(*ann);
   EXPECT_EQ(deliveries.locked(), 10);
-  deliveries.release(bob->session);
+  deliveries.release(bob->session, now);
   EXPECT_FALSE(deliveries.deliver(*bob, last.ranges, now));
   EXPECT_EQ(deliveries.version(), 0U);
   EXPECT_EQ(acquire(10), "0-9:1");
