@@ -43,6 +43,11 @@ BatchHeader header_for(const BatchHeader& old, const std::vector<RecordView>& ke
   return header;
 }
 
+bool gets_horizon(const BatchHeader& header, bool has_tombstone, const FilterOptions& options) {
+  return !header.delete_horizon().has_value() && options.delete_horizon != base::kNoTimestamp &&
+         (has_tombstone || options.needs_horizon);
+}
+
 StoredBatch sealed(BatchHeader header, base::SharedBytes body) {
   header.set_body_size(body.size());
   header.crc = checksum(header, body.span());
@@ -172,7 +177,7 @@ Result<FilteredBatch> filter_large(const BatchView& batch, RecordChoice& choice,
   FilteredBatch result{.records_read = static_cast<std::int32_t>(chosen.keeps.size()),
                        .records_kept = chosen.count};
   std::optional<base::Timestamp> horizon = batch.header().delete_horizon();
-  const bool new_horizon = !horizon.has_value() && (chosen.has_tombstone || options.needs_horizon);
+  const bool new_horizon = gets_horizon(batch.header(), chosen.has_tombstone, options);
   if (new_horizon) horizon = options.delete_horizon;
   if (chosen.count == 0) {
     if (options.keep_empty) result.batch = empty_batch(batch.header());
@@ -222,7 +227,7 @@ Result<FilteredBatch> filter_batch(const BatchView& batch, RecordChoice& choice,
     return result;
   }
   std::optional<base::Timestamp> horizon = header.delete_horizon();
-  const bool new_horizon = !horizon.has_value() && (has_tombstone || options.needs_horizon);
+  const bool new_horizon = gets_horizon(header, has_tombstone, options);
   if (new_horizon) horizon = options.delete_horizon;
   if (header.magic == kMagic2 && !new_horizon && result.records_kept == result.records_read) {
     result.batch = batch.stored();

@@ -28,7 +28,7 @@ class RecordChoice {
 struct FilterOptions {
   // Its header stays when no record does.
   bool keep_empty = false;
-  // Of a batch that needs a horizon and has none.
+  // Of a batch that needs a horizon and has none. With -1 it gets none.
   base::Timestamp delete_horizon{-1};
   // Whether it needs one although it has no tombstone: a marker of a transaction without data.
   bool needs_horizon = false;

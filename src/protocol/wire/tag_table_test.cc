@@ -79,6 +79,7 @@ constexpr GoldenTag kGoldenTags[] = {
     {19940, "IdleTimesBody", "0000000000000001f1020304050607080000000000000003"},
     {19970, "FirstPartitionsBody", "00000006"},
     {19972, "ShareOwnerBody", "f102030405060708"},
+    {19973, "ShareWaits", "000000000000000100000000000000020000000000000003"},
 };
 
 base::SharedBytes golden_tag_bytes(std::string_view hex) {

@@ -9,8 +9,11 @@
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
 #include "apis/on_partition.h"
+#include "apis/share/share_waits.h"
 #include "replication/read_policy.h"
 #include "replication/topic_lookup.h"
+#include "wire/group_tags.h"
+#include "wire/tag_content.h"
 
 namespace moldau::broker {
 namespace {
@@ -198,6 +201,19 @@ struct Named {
   std::set<base::TopicPartition> again;
 };
 
+// The broker that describes a share group has checked its client's rights.
+rt::Task<> add_share_waits(ApiContext* shard, const RequestContext* context, base::GroupId group,
+                           std::vector<PartitionQuestion<ListedOffset, ListTerms>>* questions) {
+  if (!shard->authorizer().allows(*context, Operation::kClusterAction, ResourceType::kCluster,
+                                  kClusterResource)) {
+    co_return;
+  }
+  ShareWaitTags waits;
+  for (const auto& question : *questions) waits.try_emplace(question.at.id);
+  co_await find_share_waits(shard, std::move(group), &waits);
+  for (auto& question : *questions) question.answer.unknown_tags = waits[question.at.id];
+}
+
 }  // namespace
 
 rt::Task<wire::ListOffsetsResponse> handle_list_offsets(ApiContext& shard, RequestContext context,
@@ -242,6 +258,11 @@ rt::Task<wire::ListOffsetsResponse> handle_list_offsets(ApiContext& shard, Reque
     }
   }
   questions = co_await ask_partitions(shard, std::move(questions), &list_here);
+  if (const auto group = wire::tag_content(request.unknown_tags, wire::kShareWaitsOfTag);
+      !group.empty()) {
+    co_await add_share_waits(&shard, &context,
+                             base::GroupId(std::string(base::as_text(group.span()))), &questions);
+  }
   for (auto& question : questions) {
     response.topics[question.topic].partitions[question.partition] = std::move(question.answer);
   }

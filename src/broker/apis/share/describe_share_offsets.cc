@@ -8,6 +8,7 @@
 #include "apis/append.h"
 #include "apis/ask_coordinator.h"
 #include "apis/share/share_offsets.h"
+#include "apis/share/share_waits.h"
 #include "apis/share/share_work.h"
 #include "rt/call_all.h"
 #include "wire/list_offsets_request.h"
@@ -25,8 +26,11 @@ using ShareOffsetsTold =
     wire::DescribeShareGroupOffsetsResponse::DescribeShareGroupOffsetsResponseGroup;
 using SharePlaces = std::vector<base::TopicIdPartition>;
 using ShareSummaries = std::map<base::TopicIdPartition, ShareStateResult>;
-using PartitionEnds =
-    std::map<base::TopicIdPartition, std::expected<base::Offset, wire::ErrorCode>>;
+struct PartitionEnd {
+  std::expected<base::Offset, wire::ErrorCode> offset;
+  wire::UnknownTags waits{};
+};
+using PartitionEnds = std::map<base::TopicIdPartition, PartitionEnd>;
 
 // Metrics do without a share coordinator that takes longer.
 constexpr base::Duration kStartsPatience = std::chrono::seconds(1);
@@ -58,14 +62,19 @@ rt::Task<ShareSummaries> summarize_shares(ApiContext* shard, base::GroupId group
 
 rt::Task<PartitionEnds> end_of_own(ApiContext* shard, base::TopicIdPartition place) {
   const auto ready = co_await prepared_partition(*shard, place, base::kNoLeaderEpoch);
-  if (!ready) co_return PartitionEnds{{place, std::unexpected(ready.error())}};
-  co_return PartitionEnds{{place, (*ready)->readable_end(false)}};
+  if (!ready) co_return PartitionEnds{{place, {std::unexpected(ready.error())}}};
+  co_return PartitionEnds{{place, {(*ready)->readable_end(false)}}};
 }
 
 // `places` ascend.
 rt::Task<PartitionEnds> ends_at_leader(ApiContext* shard, ImagePtr image, base::BrokerId leader,
-                                       SharePlaces places) {
+                                       SharePlaces places, const base::GroupId* waits_of) {
   wire::ListOffsetsRequest request;
+  if (waits_of != nullptr) {
+    request.unknown_tags.push_back(
+        {.tag = wire::kShareWaitsOfTag,
+         .bytes = base::SharedBytes::copy_of(base::as_bytes(waits_of->view()))});
+  }
   request.replica_id = base::kNoBroker;
   request.timeout_ms = std::chrono::seconds(10);
   for (const base::TopicIdPartition& place : places) {
@@ -86,9 +95,12 @@ rt::Task<PartitionEnds> ends_at_leader(ApiContext* shard, ImagePtr image, base::
     if (known == nullptr) continue;
     for (const auto& partition : topic.partitions) {
       auto& end = ends[{.topic_id = known->id, .partition = partition.partition_index}];
-      end = partition.offset;
+      end.offset = partition.offset;
+      if (const auto waits = wire::share_waits_in(partition.unknown_tags)) {
+        end.waits = {wire::share_waits_tag(*waits)};
+      }
       if (partition.error_code != wire::ErrorCode::kNone)
-        end = std::unexpected(partition.error_code);
+        end.offset = std::unexpected(partition.error_code);
     }
   }
   co_return ends;
@@ -104,10 +116,12 @@ bool has_share_lag(const ShareStateResult& summary) {
          (summary.state.delivery_complete_count >= 0 || is_unread_share(summary.state));
 }
 
-// Without those whose leader does not respond.
-rt::Task<PartitionEnds> ends_for_lag(ApiContext* shard, const ShareSummaries* summaries) {
+// Without those whose leader does not respond. `waits_of`: the group, if the client asks for that.
+rt::Task<PartitionEnds> ends_for_lag(ApiContext* shard, const ShareSummaries* summaries,
+                                     const base::GroupId* waits_of) {
   const ImagePtr image = shard->image();
   std::map<base::BrokerId, SharePlaces> by_leader;
+  ShareWaitTags own_waits;
   rt::CallAll<PartitionEnds> calls(shard->loop());
   for (const auto& [place, summary] : *summaries) {
     const metadata::Partition* partition = image->partition(place);
@@ -117,13 +131,17 @@ rt::Task<PartitionEnds> ends_for_lag(ApiContext* shard, const ShareSummaries* su
     } else if (const auto at = locate(*shard, image->topic(place.topic_id),
                                       wire::ErrorCode::kUnknownTopicId, place.partition)) {
       calls.add(at->shard->loop(), end_of_own(at->shard, place));
+      own_waits.try_emplace(place);
     }
   }
   for (auto& [leader, places] : by_leader) {
-    calls.add(shard->loop(), ends_at_leader(shard, image, leader, std::move(places)));
+    calls.add(shard->loop(), ends_at_leader(shard, image, leader, std::move(places), waits_of));
   }
   PartitionEnds ends;
   for (PartitionEnds& some : co_await calls) ends.merge(some);
+  if (waits_of == nullptr) co_return ends;
+  co_await find_share_waits(shard, *waits_of, &own_waits);
+  for (auto& [place, waits] : own_waits) ends[place].waits = std::move(waits);
   co_return ends;
 }
 
@@ -171,10 +189,11 @@ void add_share_lags(const metadata::Image& image, const ShareSummaries& summarie
     std::int64_t lag = -1;
     if (has_share_lag(summary)) {
       const auto end = ends.find(place);
-      if (end == ends.end() || !end->second) {
-        error = end == ends.end() ? wire::ErrorCode::kLeaderNotAvailable : end->second.error();
+      if (end == ends.end() || !end->second.offset) {
+        error =
+            end == ends.end() ? wire::ErrorCode::kLeaderNotAvailable : end->second.offset.error();
       } else {
-        const std::int64_t above = end->second->value() - summary.state.start_offset.value();
+        const std::int64_t above = end->second.offset->value() - summary.state.start_offset.value();
         lag = std::max<std::int64_t>(
             std::max<std::int64_t>(above, 0) - std::max(summary.state.delivery_complete_count, 0),
             0);
@@ -189,6 +208,7 @@ void add_share_lags(const metadata::Image& image, const ShareSummaries& summarie
     if (!all_starts && lag == 0 && is_unread_share(summary.state)) continue;
     partition.start_offset = summary.state.start_offset;
     partition.lag = lag;
+    if (lag > 0) partition.unknown_tags = ends.at(place).waits;
   }
 }
 
@@ -231,7 +251,9 @@ rt::Task<ShareOffsetsTold> describe_share_offsets(ApiContext* shard, const Reque
   }
   const ShareSummaries summaries =
       co_await summarize_shares(shard, asked.group_id, std::move(places));
-  const PartitionEnds ends = co_await ends_for_lag(shard, &summaries);
+  const bool asks_waits = wire::has_tag(asked.unknown_tags, wire::kShareWaitsTag);
+  const PartitionEnds ends =
+      co_await ends_for_lag(shard, &summaries, asks_waits ? &asked.group_id : nullptr);
   add_share_lags(*image, summaries, ends, wire::asks_all_share_starts(asked.unknown_tags), told);
   append(told.topics, std::move(refused.topics));
   co_return told;

@@ -73,9 +73,21 @@ std::shared_ptr<const GroupSettings> LoopShares::settings(const base::GroupId& g
                     .delivery_count_limit = settings.own.delivery_count_limit,
                     .locks_max = settings.own.record_locks_max,
                     .renews = settings.own.renews,
-                    .dead_letters = has_letters && !settings.own.dead_letter_topic.empty()};
+                    .dead_letters = has_letters && !settings.own.dead_letter_topic.empty(),
+                    .backoff = settings.own.backoff,
+                    .backoff_max = settings.own.backoff_max,
+                    .ordered = settings.own.orders_by_key,
+                    .delay = settings.own.delay};
   kept = std::make_shared<const GroupSettings>(std::move(settings));
   return kept;
+}
+
+const base::SipKey& LoopShares::secret() {
+  if (!secret_) {
+    secret_.emplace();
+    loop().fill_random(std::as_writable_bytes(std::span(&*secret_, 1)));
+  }
+  return *secret_;
 }
 
 Problem LoopShares::check_leader(const base::TopicIdPartition& id) const {
@@ -103,14 +115,14 @@ std::expected<std::shared_ptr<SharePartition>, Problem> LoopShares::find_or_make
   if (!node_->loaded_reserve.try_take(owner, 1, node_->loaded, node_->loaded_max)) {
     node_->loaded_reserve.note_refusal(loop().now());
     const std::string why =
-        "This broker has loaded " + std::to_string(node_->loaded) +
+        "This broker has loaded " + std::to_string(node_->loaded - node_->of_schedules) +
         " partitions of share groups, which is its limit for this user; add brokers, cores "
         "or memory.";
     log_.write(base::LogLevel::kWarn, "refusing a share fetch: {}", {why});
     // Java, librdkafka and franz-go all fetch again after this code, and tell no application.
     return std::unexpected(Problem{wire::ErrorCode::kOffsetNotAvailable, why});
   }
-  const auto made = std::make_shared<SharePartition>(*this, key);
+  const auto made = std::make_shared<SharePartition>(*this, key, owner);
   partitions_.emplace(key, made);
   scope_.spawn(drive(made, owner));
   return made;
@@ -181,6 +193,10 @@ void LoopShares::add_counts(ShareCounts& sum) const {
     ++sum.partitions;
     sum.locked += deliveries->locked();
     sum.archiving += deliveries->archiving();
+    const share::Waiting waiting = deliveries->waiting();
+    sum.waiting.backoff += waiting.backoff;
+    sum.waiting.delay += waiting.delay;
+    sum.waiting.key += waiting.key;
   }
 }
 

@@ -9,6 +9,7 @@
 #include <expected>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,7 @@
 #include "apis/health.h"
 #include "apis/share/share_state_client.h"
 #include "base/pool_reserve.h"
+#include "base/sip_hash.h"
 #include "config/share_settings.h"
 #include "rt/published.h"
 #include "rt/scope.h"
@@ -60,6 +62,7 @@ struct ShareCounts {
   std::int64_t partitions = 0;
   std::int64_t locked = 0;
   std::int64_t archiving = 0;
+  share::Waiting waiting;
 };
 
 class LoopShares {
@@ -91,6 +94,8 @@ class LoopShares {
   [[nodiscard]] std::uint64_t next_load() { return ++loads_; }
   [[nodiscard]] PacedLog& log() { return log_; }
   [[nodiscard]] rt::Semaphore& letter_writes() { return letter_writes_; }
+  // For the hashes of keys.
+  [[nodiscard]] const base::SipKey& secret();
   // An empty cause: they go out again.
   void report_letters(const std::string& share_partition, const std::string& cause);
 
@@ -112,6 +117,7 @@ class LoopShares {
   std::map<base::GroupId, std::shared_ptr<const GroupSettings>> settings_;
   ShareCounts counts_;
   std::uint64_t loads_ = 0;
+  std::optional<base::SipKey> secret_;
   PacedLog log_;
   rt::Semaphore letter_writes_;
   std::map<std::string, std::string> stuck_letters_;
@@ -130,7 +136,8 @@ struct NodeShares {
   }
 
   std::size_t loaded_max;
-  std::atomic<std::size_t> loaded = 0;  // share partitions
+  std::atomic<std::size_t> loaded = 0;  // share partitions, and the units of their schedules
+  std::atomic<std::size_t> of_schedules = 0;
   base::PoolReserve loaded_reserve;
   std::size_t sessions_max;
   std::atomic<std::size_t> sessions = 0;

@@ -127,4 +127,18 @@ void ReadAhead::append_batches(std::span<const std::size_t> places, base::ByteCh
   }
 }
 
+void ReadAhead::for_each_batch(const Visit& visit) const {
+  ChainCursor cursor(bytes_);
+  std::size_t place = 0;
+  const std::function<base::SharedBytes()> bytes = [&] {
+    base::ByteChain batch;
+    cursor.visit(positions_[place], batches_[place].bytes,
+                 [&batch](const base::SharedBytes& part, std::size_t from, std::size_t size) {
+                   batch.append(part.slice(from, size));
+                 });
+    return batch.flatten();
+  };
+  while (place < batches_.size() && visit(batches_[place], bytes)) ++place;
+}
+
 }  // namespace moldau::broker::share_leader

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <span>
 #include <vector>
@@ -16,6 +17,9 @@ namespace moldau::broker::share_leader {
 
 class ReadAhead {
  public:
+  using Visit =
+      std::function<bool(const share::LogBatch&, const std::function<base::SharedBytes()>&)>;
+
   ReadAhead() = default;
   // `read`: where the read began, and where the next one goes on. Nothing when the bytes are not
   // whole batches in the order of their offsets. `awaits`: another replica may have the records of
@@ -28,6 +32,8 @@ class ReadAhead {
   [[nodiscard]] std::size_t size() const { return bytes_.size(); }
   // The batches at these places of the stretch, which ascend.
   void append_batches(std::span<const std::size_t> places, base::ByteChain& to) const;
+  // Calls visit(batch, bytes) until that returns false. bytes() gives the batch in one piece.
+  void for_each_batch(const Visit& visit) const;
 
  private:
   share::Offsets offsets_;

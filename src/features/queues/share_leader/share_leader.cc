@@ -4,9 +4,12 @@
 #include <array>
 #include <string>
 
+#include "apis/share/share_waits.h"
 #include "rt/call.h"
 #include "share_leader/loop_shares.h"
+#include "share_leader/share_partition.h"
 #include "share_leader/share_requests.h"
+#include "wire/group_tags.h"
 #include "wire/share_acknowledge_request.h"
 #include "wire/share_fetch_request.h"
 
@@ -18,6 +21,18 @@ using share_leader::ShareCounts;
 
 rt::Task<> add_counts(const LoopShares* shares, ShareCounts* sum) {
   shares->add_counts(*sum);
+  co_return;
+}
+
+rt::Task<> add_waits(const LoopShares* shares, const base::GroupId* group, ShareWaitTags* places) {
+  for (auto& [id, tags] : *places) {
+    const auto partition = shares->find({*group, id.topic_id, id.partition});
+    if (partition == nullptr || partition->deliveries() == nullptr) continue;
+    const share::Waiting waiting = partition->deliveries()->waiting();
+    if (waiting == share::Waiting()) continue;
+    tags.push_back(wire::share_waits_tag(
+        {.backoff = waiting.backoff, .delay = waiting.delay, .key = waiting.key}));
+  }
   co_return;
 }
 
@@ -43,6 +58,13 @@ MetricFamilies share_metrics(const ShareCounts& counts, std::size_t sessions) {
       counts.letter_errors);
   add("moldau_share_dead_letters_waiting", "Records whose dead letter is not written yet.",
       counts.archiving);
+  MetricFamily& waiting = families.emplace_back(MetricFamily{
+      "moldau_share_records_waiting",
+      "Records that wait for their back-off, their time or an earlier record of their key. A "
+      "leader sees at most share.partition.max.record.locks of a partition."});
+  waiting.add({{"reason", "backoff"}}, counts.waiting.backoff);
+  waiting.add({{"reason", "delay"}}, counts.waiting.delay);
+  waiting.add({{"reason", "key"}}, counts.waiting.key);
   constexpr std::array<const char*, share::kAckTypes> kTypes{"gap", "accept", "release", "reject",
                                                              "renew"};
   MetricFamily& acknowledged = families.emplace_back(MetricFamily{
@@ -72,6 +94,11 @@ class ShareLeader final : public Feature {
   rt::Task<> join() override {
     for (const auto& shares : shares_.loops) {
       co_await rt::call(broker_->loop0(), shares->loop(), shares->join());
+    }
+  }
+  rt::Task<> add_share_waits(const base::GroupId* group, ShareWaitTags* places) override {
+    for (const auto& shares : shares_.loops) {
+      co_await rt::call(broker_->loop0(), shares->loop(), add_waits(shares.get(), group, places));
     }
   }
   void check_health(Health& health) const override {

@@ -14,12 +14,13 @@ constexpr base::Duration kCrowdedStay = std::chrono::seconds(3);
 
 }  // namespace
 
-SharePartition::SharePartition(LoopShares& shares, SharePartitionKey key)
+SharePartition::SharePartition(LoopShares& shares, SharePartitionKey key, base::PoolOwner owner)
     : shares_(&shares),
       key_(std::move(key)),
       load_(shares.next_load()),
       used_at_(now()),
       hold_(shares.shard().answer_budget()),
+      charge_(shares.node(), owner),
       work_(shares.loop()),
       stored_(shares.loop()) {}
 
@@ -28,6 +29,7 @@ rt::Task<> SharePartition::run() {
   while (!scope.stop_requested()) {
     look();
     if (is_idle()) break;
+    if (deliveries_ != nullptr && !learning_) charge_.set(deliveries_->schedule().capacity());
     if (deliveries_ != nullptr && !writing_letters_ && !deliveries_->dead_letters(1).empty()) {
       writing_letters_ = true;
       scope.spawn(write_letters(shared_from_this()));
@@ -51,15 +53,23 @@ rt::Task<> SharePartition::run() {
 
 bool SharePartition::is_idle() const {
   if (!waiters_.empty()) return false;
-  const base::Duration stay = shares_->crowded() ? kCrowdedStay : kShareIdleTime;
+  const bool has_retries = deliveries_ != nullptr && deliveries_->has_retries();
+  const base::Duration usual = has_retries ? kRetriesIdleTime : kShareIdleTime;
+  const base::Duration stay = shares_->crowded() ? kCrowdedStay : usual;
   if (now() - used_at_ < (phase_ == Phase::kUnloaded ? kUnloadedStay : stay)) return false;
   return deliveries_ == nullptr || (deliveries_->locked() == 0 && deliveries_->archiving() == 0 &&
+                                    deliveries_->waiting().backoff == 0 &&
                                     deliveries_->stored_version() == deliveries_->version());
 }
 
 base::Instant SharePartition::next_look() const {
   if (deliveries_ == nullptr) return now() + kUnloadedStay;
   base::Instant at = std::min(next_summary_, deliveries_->wake_at());
+  if (const std::optional<base::Timestamp> due = deliveries_->next_due()) {
+    const base::Timestamp time = shares_->loop().time_bounds().earliest;
+    const base::Timestamp last = time + (kSummaryPause / base::Milliseconds64(1));
+    at = std::min(at, now() + base::Milliseconds64(std::min(*due, last) - time));
+  }
   if (shares_->crowded()) at = std::min(at, now() + kCrowdedStay);
   return ahead_.size() > 0 ? std::min(at, ahead_used_at_ + kReadAheadTime) : at;
 }
@@ -69,6 +79,8 @@ void SharePartition::unload(Problem why) {
   load_ = shares_->next_load();
   problem_ = std::move(why);
   deliveries_.reset();
+  charge_.set(0);
+  ++view_;
   failed_version_ = 0;
   barren_ = {};
   drop_read();
@@ -96,23 +108,41 @@ Partition* SharePartition::look() {
   if (deliveries_ == nullptr) return nullptr;
   Partition* partition = led_partition();
   // A disk that has lost appends shortens the log under its leader.
-  if (partition == nullptr || partition->replica()->log_end() < deliveries_->end()) {
+  if (partition == nullptr || partition->replica()->log_end() <
+                                  std::max(deliveries_->end(), deliveries_->schedule().end())) {
     unload({wire::ErrorCode::kNotLeaderOrFollower});
     return nullptr;
   }
   if (partition->replica()->leader_epoch() != leader_epoch_) begin_check();
   if (!std::exchange(watching_, true)) partition->watch(*this);
   const std::uint64_t version = deliveries_->version();
-  if (auto settings = shares_->settings(key_.group); settings != settings_) {
-    if (settings->own.read_committed != settings_->own.read_committed) drop_read();
-    settings_ = std::move(settings);
-    deliveries_->set_rules(settings_->rules);
-  }
+  const bool freed = follow_settings();
   follow_log(*partition);
-  deliveries_->expire(now());
+  const bool due = follow_time();
   if (ahead_.size() > 0 && now() >= ahead_used_at_ + kReadAheadTime) drop_read();
-  if (deliveries_->version() != version) changed();
+  if (deliveries_->version() != version || freed || due) changed();
   return partition;
+}
+
+bool SharePartition::follow_settings() {
+  auto settings = shares_->settings(key_.group);
+  if (settings == settings_) return false;
+  if (settings->own.read_committed != settings_->own.read_committed) {
+    drop_read();
+    deliveries_->forget_outlines();
+    ++view_;
+  }
+  const share::Rules before = std::exchange(settings_, std::move(settings))->rules;
+  const share::Rules& rules = settings_->rules;
+  deliveries_->set_rules(rules);
+  return rules != before && (rules.lets_records_wait() || before.lets_records_wait());
+}
+
+// By the earliest of the clocks, so that no record comes early when one of them is wrong.
+bool SharePartition::follow_time() {
+  const bool due =
+      settings_->rules.delay && deliveries_->set_time(shares_->loop().time_bounds().earliest);
+  return deliveries_->expire(now()) || due;
 }
 
 // A replica stops leading to fill a hole, so records come back only with a new load.
@@ -168,15 +198,20 @@ share::Acquisition SharePartition::acquire(const share::AcquireTerms& terms,
   ahead_.append_batches(acquisition.batches, records);
   ahead_used_at_ = now();
   const base::Offset next = deliveries_->next_offset().value_or(deliveries_->end());
-  if (!ahead_.stretch().offsets.contains(next) || !hold_.budget().is_ample()) drop_read();
+  // The records that wait will come from the same read.
+  const bool passed = !ahead_.stretch().offsets.contains(next) &&
+                      (!is_scheduled() || deliveries_->waiting() == share::Waiting());
+  if (passed || !hold_.budget().is_ample()) drop_read();
   if (deliveries_->version() != version || next_look() < sleeps_until_) work_.notify_all();
   return acquisition;
 }
 
 std::optional<Ticket> SharePartition::fence(std::optional<Ticket> own) {
-  if (own && own->load == load_) return own;
+  std::optional<Ticket> for_order;
+  if (const auto version = deliveries_->fence()) for_order = Ticket{load_, *version};
+  if (own && own->load == load_) return for_order ? for_order : own;
   const Partition* partition = led_partition();
-  if (partition != nullptr && partition->replica()->is_sole()) return std::nullopt;
+  if (partition != nullptr && partition->replica()->is_sole()) return for_order;
   deliveries_->touch();
   work_.notify_all();
   return Ticket{load_, deliveries_->version()};
@@ -221,7 +256,7 @@ std::expected<std::optional<Ticket>, Problem> SharePartition::acknowledge(
 
 void SharePartition::release(std::uint64_t session) {
   if (look() == nullptr) return;
-  deliveries_->release(session);
+  deliveries_->release(session, now());
   changed();
 }
 

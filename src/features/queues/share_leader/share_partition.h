@@ -1,7 +1,7 @@
 // SharePartition drives the Deliveries of one group in one partition, on the partition's loop.
 // Requests call it and never wait inside it, except for a confirmation. Its own task has at most
 // one call to the share coordinator under way, and what changes meanwhile goes into the next write.
-// Reads that need the disk, and dead letters, have a task each.
+// Reads that need the disk, the unpacking of keys, and dead letters have a task each.
 #pragma once
 
 #include <chrono>
@@ -19,11 +19,16 @@
 #include "share_leader/dead_letters.h"
 #include "share_leader/loop_shares.h"
 #include "share_leader/read_ahead.h"
+#include "share_leader/schedule_charge.h"
+#include "share_leader/unpack.h"
 
 namespace moldau::broker::share_leader {
 
 // Without a request, a lock or anything to write for so long, the state is unloaded.
 inline constexpr base::Duration kShareIdleTime = std::chrono::seconds(60);
+// In place of that while a record has failed in a group with back-off. A load begins the back-off
+// again, so a member that polls rarely would otherwise never get the record.
+inline constexpr base::Duration kRetriesIdleTime = std::chrono::days(7);
 // An admin may change the state of an empty group while a share session or a dead letter keeps it
 // loaded. After so long without a call, the leader asks the coordinator for a summary.
 inline constexpr base::Duration kSummaryPause = std::chrono::seconds(15);
@@ -47,7 +52,7 @@ struct Outlook {
 class SharePartition final : public std::enable_shared_from_this<SharePartition>,
                              private FetchWatch {
  public:
-  SharePartition(LoopShares& shares, SharePartitionKey key);
+  SharePartition(LoopShares& shares, SharePartitionKey key, base::PoolOwner owner);
 
   // Ends when the share partition is idle, or the loop stops.
   rt::Task<> run();
@@ -57,6 +62,8 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   [[nodiscard]] const SharePartitionKey& key() const { return key_; }
   // Null while the state is not loaded.
   [[nodiscard]] const share::Deliveries* deliveries() const { return deliveries_.get(); }
+
+  [[nodiscard]] bool is_scheduled() const { return settings_->rules.is_scheduled(); }
 
   // A session begins to fetch it. An admin may have changed the offsets while the group was empty,
   // so the state is compared with the coordinator's before the next delivery.
@@ -68,7 +75,8 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   [[nodiscard]] share::Acquisition acquire(const share::AcquireTerms& terms,
                                            base::ByteChain& records);
   // What has to be confirmed before acquired records leave, so that a deposed leader delivers
-  // nothing that its successor has settled. `own`: a ticket of the same request.
+  // nothing that its successor has settled, and a crash brings back no earlier record of an ordered
+  // key. `own`: a ticket of the same request. After its last acquire().
   [[nodiscard]] std::optional<Ticket> fence(std::optional<Ticket> own);
   // One of these two follows each acquire(). False: the records must not be sent.
   [[nodiscard]] bool deliver(const share::Holder& holder, std::span<const share::Acquired> ranges);
@@ -96,6 +104,9 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   [[nodiscard]] std::string name() const;
   // Takes in what time, the settings and the log have changed. Null when the state is not loaded.
   Partition* look();
+  // These two are true when records may have stopped waiting.
+  bool follow_settings();
+  bool follow_time();
   void follow_log(const Partition& partition);
   // Whether another replica may have the records of the log's placeholders.
   [[nodiscard]] bool awaits_records() const;
@@ -117,6 +128,12 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   bool read_now(Partition& partition, const ReadTerms& terms, bool on_loop, bool& may_read);
   static rt::Task<> read_later(std::shared_ptr<SharePartition> self, ReadTerms terms,
                                std::uint64_t load);
+  // Gives the deliveries the keys and timestamps of the read, from their unknown offset on.
+  [[nodiscard]] Outlook learn_soon(base::Offset from);
+  static rt::Task<> learn_later(std::shared_ptr<SharePartition> self, ReadAhead read,
+                                OutlineTerms terms, std::uint64_t view);
+  // Tells the next fetches, and lets none of them read for a moment.
+  rt::Task<> pause_after(Problem problem);
   // Others have the memory, and the caller's unit of `turn`, while it waits for a download.
   rt::Task<ReadOutcome> read_with_memory(ReadTerms terms, AnswerBudget::Hold* hold,
                                          Recipient* recipient, rt::Semaphore* turn = nullptr);
@@ -167,6 +184,10 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   bool reading_ = false;
   Problem read_problem_;   // for the next fetch
   share::Offsets barren_;  // a read of these has brought nothing: a batch is not committed whole
+
+  ScheduleCharge charge_;
+  bool learning_ = false;
+  std::uint64_t view_ = 0;  // changes when what was read no longer holds for the deliveries
 
   bool writing_letters_ = false;
   bool watching_ = false;

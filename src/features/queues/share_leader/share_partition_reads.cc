@@ -5,6 +5,7 @@
 
 #include "base/backoff.h"
 #include "rt/sleep.h"
+#include "rt/work.h"
 #include "share_leader/share_partition.h"
 
 namespace moldau::broker::share_leader {
@@ -48,10 +49,13 @@ Outlook SharePartition::prepare(std::int64_t records, bool& may_read) {
   for (int reads = 0;; ++reads) {
     const std::optional<base::Offset> from = deliveries_->next_offset();
     if (!from || *from >= end || barren_ == share::Offsets{*from, end}) return {};
+    const bool unknown = from == deliveries_->unknown_offset();
+    if (unknown && learning_) return {.busy = true};
     if (!ahead_.stretch().offsets.contains(*from) &&
         !read_now(*partition, read_terms(*from, records), reads < kReadsInARowMax, may_read)) {
       return {.busy = reading_};
     }
+    if (unknown) return learn_soon(*from);
     const std::uint64_t version = deliveries_->version();
     static_cast<void>(deliveries_->acquire(ahead_.stretch(), {}));
     if (deliveries_->version() == version) {
@@ -64,7 +68,9 @@ Outlook SharePartition::prepare(std::int64_t records, bool& may_read) {
 
 ReadTerms SharePartition::read_terms(base::Offset from, std::int64_t records) const {
   // Records that come again lie scattered. The new ones are soon asked for by other members.
-  if (from >= deliveries_->end()) records = std::max(records, settings_->rules.locks_max);
+  const bool is_new =
+      is_scheduled() ? from == deliveries_->unknown_offset() : from >= deliveries_->end();
+  if (is_new) records = std::max(records, settings_->rules.locks_max);
   const std::size_t wanted = static_cast<std::size_t>(records) * bytes_per_offset_;
   const std::size_t most = std::min(kReadAheadBytesMax, hold_.budget().fetch_bytes_max());
   const bool committed = settings_->own.read_committed;
@@ -172,15 +178,62 @@ rt::Task<> SharePartition::read_later(std::shared_ptr<SharePartition> self, Read
   const bool committed = terms.position.isolation == replica::Isolation::kCommitted;
   if (load == self->load_ && committed == self->settings_->own.read_committed) {
     if (std::optional<Problem> problem = self->keep_read(terms, std::move(outcome))) {
-      self->read_problem_ = std::move(*problem);
-      self->wake_waiters();
-      LoopShares& shares = *self->shares_;
-      co_await rt::sleep_for(shares.loop(), kFailedReadPause, shares.scope().token());
-      self->read_problem_ = {};
+      co_await self->pause_after(std::move(*problem));
     }
   }
   self->reading_ = false;
   if (self->ahead_.size() == 0) self->drop_read();
+  self->wake_waiters();
+}
+
+rt::Task<> SharePartition::pause_after(Problem problem) {
+  read_problem_ = std::move(problem);
+  wake_waiters();
+  co_await rt::sleep_for(shares_->loop(), kFailedReadPause, shares_->scope().token());
+  read_problem_ = {};
+}
+
+// It learns half a window more than it needs, or each finished record would cost an unpacking.
+Outlook SharePartition::learn_soon(base::Offset from) {
+  const share::Schedule& schedule = deliveries_->schedule();
+  const auto most = static_cast<std::size_t>(settings_->rules.locks_max * 3 / 2);
+  const auto read = static_cast<std::size_t>(ahead_.stretch().offsets.end - from);
+  const std::size_t wanted = std::max(std::min(schedule.size() + read, most), schedule.size() + 1);
+  if (wanted > charge_.records() && !charge_.set(wanted)) {
+    shares_->log().write(base::LogLevel::kWarn,
+                         "{} looks only {} records ahead for order and delay, because the memory "
+                         "for groups is short; add brokers, cores or memory",
+                         {name(), static_cast<std::int64_t>(charge_.records())});
+  }
+  const std::size_t room = std::min(wanted, charge_.records()) - schedule.size();
+  if (room == 0) return {};
+  learning_ = true;
+  ahead_used_at_ = now();
+  shares_->scope().spawn(
+      learn_later(shared_from_this(), ahead_, {from, room, shares_->secret()}, view_));
+  return {.busy = true};
+}
+
+rt::Task<> SharePartition::learn_later(std::shared_ptr<SharePartition> self, ReadAhead read,
+                                       OutlineTerms terms, std::uint64_t view) {
+  LoopShares& shares = *self->shares_;
+  const std::optional<share::Outline> outline =
+      co_await rt::run_work(shares.loop(), [&] { return outline_records(read, terms); });
+  read = {};
+  if (self->look() != nullptr && view == self->view_) {
+    if (outline) {
+      self->deliveries_->learn(*outline);
+      self->changed();
+    } else {
+      shares.log().write(base::LogLevel::kError,
+                         "cannot deliver {}: order and delay need the records of the batch at "
+                         "offset {}, which cannot be read; pass it with moldau group reset",
+                         {self->name(), terms.from.value()});
+      self->drop_read();
+      co_await self->pause_after({wire::ErrorCode::kCorruptMessage});
+    }
+  }
+  self->learning_ = false;
   self->wake_waiters();
 }
 

@@ -167,7 +167,7 @@ rt::Task<> SharePartition::load() {
     co_return;
   }
   const share::Stored stored = stored_of(read.state);
-  auto deliveries = std::make_unique<share::Deliveries>(stored, settings_->rules);
+  auto deliveries = std::make_unique<share::Deliveries>(stored, settings_->rules, now());
   // Before any delivery. After a crash "latest" would be another offset, and is_current() tells
   // this state from a new one by the mark.
   if (std::ranges::none_of(stored.ranges, &share::StoredRange::is_end_mark)) {

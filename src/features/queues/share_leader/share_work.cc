@@ -8,6 +8,8 @@
 #include "rt/call.h"
 #include "rt/scope.h"
 #include "rt/sleep.h"
+#include "rt/work.h"
+#include "share_leader/unpack.h"
 
 namespace moldau::broker::share_leader {
 namespace {
@@ -41,7 +43,7 @@ class ShareWaiter {
 
 bool ShareWork::Part::has_tickets() const {
   return std::ranges::any_of(
-      items, [](const ShareItem* item) { return item->acknowledged || item->fence; });
+      items, [](const ShareItem* item) { return item->acknowledged || item->fence || item->cuts; });
 }
 
 bool ShareWork::Part::has_records() const {
@@ -168,6 +170,7 @@ void ShareWork::acquire(Part& part) {
 }
 
 void ShareWork::acquire(SharePartition& partition, ShareItem& item) {
+  left_.from = base::Offset(0);
   for (bool may_read = false;;) {
     left_.has_records = !item.acquired.empty();
     left_.first_may_exceed = !has_records_;
@@ -178,7 +181,10 @@ void ShareWork::acquire(SharePartition& partition, ShareItem& item) {
     left_.bytes_max -= std::min(left_.bytes_max, got.bytes);
     has_records_ = has_records_ || got.records > 0;
     hold_.set(hold_.bytes() + got.bytes);
-    if (got.records > 0 && !left_.has_records) item.fence = partition.fence(item.acknowledged);
+    left_.from = std::max(left_.from, got.upto);
+    item.cuts = item.cuts || (partition.is_scheduled() && got.records < got.carried);
+    // Each time, since a look at the clock between two acquisitions may finish a record.
+    if (got.records > 0) item.fence = partition.fence(item.fence ? item.fence : item.acknowledged);
     if (got.complete || left_.records_max <= 0) return;
     if (partition.prepare(left_.records_max, may_read).bytes == 0) return;
   }
@@ -244,7 +250,17 @@ rt::Task<> ShareWork::end_here(Part* part) {
   co_return;
 }
 
+// The state write is under way meanwhile.
+rt::Task<> ShareWork::cut_here(Part* part) {
+  for (ShareItem* item : part->items) {
+    if (!std::exchange(item->cuts, false)) continue;
+    item->records = co_await rt::run_work(
+        part->shares->loop(), [item] { return cut_batches(item->records, item->acquired); });
+  }
+}
+
 rt::Task<> ShareWork::confirm_here(Part* part) {
+  if (std::ranges::any_of(part->items, &ShareItem::cuts)) co_await cut_here(part);
   const base::Instant deadline =
       std::max(part->shares->loop().now() + kBusyWait, began_ + kShareStatePatience);
   rt::StopSource stop;

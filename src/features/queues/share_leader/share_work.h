@@ -34,6 +34,7 @@ struct ShareItem {
 
   std::optional<Ticket> acknowledged{};
   std::optional<Ticket> fence{};
+  bool cuts = false;  // its batches may be mostly records that wait
 };
 
 struct ShareTerms {
@@ -74,7 +75,7 @@ class ShareWork {
     rt::StopSource* confirming = nullptr;
     bool returned = false;  // of the connection's loop
 
-    [[nodiscard]] bool has_tickets() const;
+    [[nodiscard]] bool has_tickets() const;  // or batches to cut
     [[nodiscard]] bool has_records() const;
   };
 
@@ -98,6 +99,7 @@ class ShareWork {
   void acquire(SharePartition& partition, ShareItem& item);
   rt::Task<> wait_here(Part* part, rt::StopToken token);
   static rt::Task<> end_here(Part* part);
+  static rt::Task<> cut_here(Part* part);
   rt::Task<> confirm_here(Part* part);
   static rt::Task<> end_confirming_here(Part* part);
   rt::Task<> deliver_here(Part* part);
