@@ -63,6 +63,23 @@ std::optional<base::Duration> behind(const survey::PartitionLag& lag, base::Time
   return std::chrono::milliseconds(std::max<std::int64_t>(0, now - *lag.unread_since));
 }
 
+// Nothing when no record waits.
+void print_share_waits(const survey::GroupLag& lag) {
+  if (std::ranges::none_of(lag.partitions, [](const auto& one) { return one.waits.has_value(); })) {
+    return;
+  }
+  Table table({"TOPIC", ">PARTITION", ">BACK-OFF", ">DELAY", ">KEY"});
+  for (const survey::PartitionLag& one : lag.partitions) {
+    if (!one.waits) continue;
+    table.add({one.partition.topic.value(), std::to_string(one.partition.partition.value()),
+               std::to_string(one.waits->backoff), std::to_string(one.waits->delay),
+               std::to_string(one.waits->key)});
+  }
+  std::cout
+      << "\nRecords that wait for their back-off, their delay or an earlier one of their key:\n";
+  table.print();
+}
+
 // Of a share group, whose members read the same partitions.
 void print_share_tables(const survey::GroupLag& lag, base::Timestamp now) {
   Table partitions({"TOPIC", ">PARTITION", ">START", ">END", ">LAG", ">BEHIND", ">MEMBERS"});
@@ -74,6 +91,7 @@ void print_share_tables(const survey::GroupLag& lag, base::Timestamp now) {
                     std::to_string(one.members.size())});
   }
   partitions.print();
+  print_share_waits(lag);
   if (lag.group.members.empty()) return;
   Table members({"MEMBER", "CLIENT", "HOST", "PARTITIONS"});
   for (const client::DescribedMember& member : lag.group.members) {
@@ -178,6 +196,10 @@ json::object group_document(const survey::GroupLag& lag, base::Timestamp now) {
       ids.emplace_back(lag.group.members[member].id);
     if (!ids.empty()) entry["member_id"] = ids.front();
     if (lag.group.type == "share") entry["member_ids"] = std::move(ids);
+    if (const auto& waits = partition.waits) {
+      entry["waiting"] = {
+          {"backoff", waits->backoff}, {"delay", waits->delay}, {"key", waits->key}};
+    }
     partitions.push_back(std::move(entry));
   }
   return {{"group", lag.group.id.value()},

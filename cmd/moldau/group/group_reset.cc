@@ -229,7 +229,7 @@ rt::Task<int> export_group(client::Cluster& cluster, const GroupOptions& options
   const auto committed = co_await admin.committed(group, *kind);
   if (!committed) co_return failed(committed.error());
   json::array documents;
-  for (const auto& [partition, offset, unfinished] : *committed) {
+  for (const auto& [partition, offset, unfinished, waits] : *committed) {
     documents.push_back(json::object{{"topic", partition.topic.value()},
                                      {"partition", partition.partition.value()},
                                      {"offset", offset.value()}});

@@ -66,6 +66,7 @@ rt::Task<client::ClientResult<GroupLag>> group_lag(client::Cluster& cluster, bas
   for (const client::CommittedOffset& said : CO_TRY(co_await admin.committed(group, kind))) {
     lags[said.partition].committed = said.offset;
     lags[said.partition].unfinished = said.unfinished;
+    lags[said.partition].waits = said.waits;
   }
   for (std::size_t i = 0; i < result.group.members.size(); ++i) {
     for (const base::TopicPartition& partition : result.group.members[i].assigned) {

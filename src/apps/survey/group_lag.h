@@ -22,6 +22,7 @@ struct PartitionLag {
   std::optional<base::Offset> first_unread;     // behind markers and aborted records
   // Of a share group, which may have finished records behind its start offset.
   std::optional<std::int64_t> unfinished;
+  std::optional<wire::ShareWaits> waits;
 
   // Records left in the log that the group has not read. Nothing without a committed offset.
   [[nodiscard]] std::optional<std::int64_t> records() const;

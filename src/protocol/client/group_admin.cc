@@ -446,7 +446,8 @@ rt::Task<ClientResult<GroupDescription>> GroupAdmin::describe_streams(base::Grou
 rt::Task<ClientResult<std::vector<CommittedOffset>>> GroupAdmin::share_starts(base::GroupId group) {
   wire::DescribeShareGroupOffsetsRequest request;
   request.groups.push_back({.group_id = group, .topics = std::nullopt});
-  request.groups.back().unknown_tags = {{.tag = wire::kAllShareStartsTag, .bytes = {}}};
+  request.groups.back().unknown_tags = {{.tag = wire::kAllShareStartsTag, .bytes = {}},
+                                        {.tag = wire::kShareWaitsTag, .bytes = {}}};
   const auto answer =
       CO_TRY(co_await ask<wire::DescribeShareGroupOffsetsResponse>(group, std::move(request)));
   if (const ErrorCode code = first_error(answer); code != ErrorCode::kNone) {
@@ -461,7 +462,8 @@ rt::Task<ClientResult<std::vector<CommittedOffset>>> GroupAdmin::share_starts(ba
         offsets.push_back(
             {.partition = {.topic = topic.topic_name, .partition = one.partition_index},
              .offset = one.start_offset,
-             .unfinished = one.lag < 0 ? std::nullopt : std::optional(one.lag)});
+             .unfinished = one.lag < 0 ? std::nullopt : std::optional(one.lag),
+             .waits = wire::share_waits_in(one.unknown_tags)});
       }
     }
   }

@@ -15,6 +15,7 @@
 #include "client/client_error.h"
 #include "client/cluster.h"
 #include "rt/task.h"
+#include "wire/group_tags.h"
 #include "wire/last_rebalance.h"
 
 namespace moldau::client {
@@ -36,6 +37,8 @@ struct CommittedOffset {
   base::Offset offset;
   // Of a share group: the records from its start offset on that it has not finished.
   std::optional<std::int64_t> unfinished = std::nullopt;
+  // Why some of these wait, as far as the partition's leader has looked.
+  std::optional<wire::ShareWaits> waits = std::nullopt;
   friend bool operator==(const CommittedOffset&, const CommittedOffset&) = default;
 };
 

@@ -158,7 +158,7 @@ rt::Task<Reply> reset_group(Call* call) {
   Committed committed;
   std::vector<base::TopicName> topics;
   const client::OffsetKind kind = CO_TRY(refusable(co_await admin.offset_kind(group)));
-  for (const auto& [id, offset, unfinished] :
+  for (const auto& [id, offset, unfinished, waits] :
        CO_TRY(refusable(co_await admin.committed(group, kind)))) {
     committed[id] = offset;
     if (topics.empty() || topics.back() != id.topic) topics.push_back(id.topic);

@@ -86,7 +86,13 @@ struct PlaceInGroup {
   const broker::ActivityLag* lag = nullptr;
   const client::DescribedMember* member = nullptr;
   std::size_t readers = 0;  // several in a share group
+  std::optional<wire::ShareWaits> waits;
 };
+
+json::value waits_document(const std::optional<wire::ShareWaits>& waits) {
+  if (!waits) return nullptr;
+  return json::object{{"backoff", waits->backoff}, {"delay", waits->delay}, {"key", waits->key}};
+}
 
 json::object place_document(const PlaceInGroup& place) {
   const broker::ActivityLag unknown{.records = -1, .age_ms = -1, .committed = place.committed};
@@ -98,6 +104,7 @@ json::object place_document(const PlaceInGroup& place) {
           {"lag", if_known(lag.records)},
           {"lag_ms", if_known(lag.age_ms)},
           {"lost", lag.lost},
+          {"waiting", waits_document(place.waits)},
           {"member_count", place.readers},
           {"member", place.member == nullptr ? json::value() : json::value(place.member->id)},
           {"client", place.member == nullptr ? "" : place.member->client_id}};
@@ -128,7 +135,10 @@ std::vector<PlaceInGroup> places_of(const client::GroupDescription& group,
                                     const std::vector<client::CommittedOffset>& committed,
                                     const broker::Activity& activity) {
   std::map<base::TopicPartition, PlaceInGroup> places;
-  for (const client::CommittedOffset& one : committed) places[one.partition].committed = one.offset;
+  for (const client::CommittedOffset& one : committed) {
+    places[one.partition].committed = one.offset;
+    places[one.partition].waits = one.waits;
+  }
   for (const client::DescribedMember& member : group.members) {
     for (const base::TopicPartition& partition : member.assigned) {
       places[partition].member = &member;
@@ -185,7 +195,8 @@ rt::Task<json::value> share_settings_document(Call* call, Rights rights, NotSeen
   }
   json::object document;
   for (const auto& setting : settings->configs) {
-    if (setting.name.starts_with("share.") || setting.name.starts_with("errors.")) {
+    if (setting.name.starts_with("share.") || setting.name.starts_with("errors.") ||
+        setting.name.starts_with("moldau.share.")) {
       document[setting.name] = setting.value.value_or("");
     }
   }

@@ -64,6 +64,10 @@ function trend({ looks, lag, time, member_count: members }) {
   return rate > 0 ? `growing by ${format.brief(rate)}/s` : `catches up in about ${format.duration(Math.ceil(lag / -rate) * 1000)}`;
 }
 
+const WAIT_REASONS = { backoff: "for a back-off", delay: "for a delay", key: "for an earlier record of the key" };
+const waits = ({ waiting }) => Object.entries(WAIT_REASONS).filter(([reason]) => waiting?.[reason] > 0)
+  .map(([reason, words]) => html`<p>${format.count(waiting[reason])} ${words}</p>`);
+
 function Places({ group }) {
   const { items } = group.partition_page;
   const worst = Math.max(1, ...items.map((place) => place.lag ?? 0));
@@ -83,6 +87,7 @@ function Places({ group }) {
         { head: "Lag", kind: "number", cell: (place) => html`
           <span class="gauge" style=${{ "--digits": `${format.count(worst).length}ch` }}><span>${quiet(place.lag, format.count)}</span><${Meter} part=${place.lag / worst} label="Share of the largest lag" /></span>` },
         { head: "Behind by", kind: "number", cell: (place) => quiet(place.lag_ms, format.duration) },
+        ...(items.some((place) => place.waiting) ? [{ head: "Waiting", kind: "list", cell: waits }] : []),
       ]} />`}
       <${Pager} of=${group.partition_page} />
     <//>`;
@@ -108,11 +113,15 @@ const Members = ({ group }) => html`
 function ShareSettings({ settings }) {
   const letters = settings["errors.deadletterqueue.topic.name"];
   const number = (name) => (settings[name] ? Number(settings[name]) : null);
+  const [backoff, delay] = [number("moldau.share.backoff.ms"), number("moldau.share.delay.ms")];
   return html`<${Stats} items=${[
     ["Lock duration", format.duration(number("share.record.lock.duration.ms")), "for each delivery"],
     ["Lock limit", format.count(number("share.partition.max.record.locks")), "records of a partition"],
     ["Delivery limit", format.count(number("share.delivery.count.limit")), "for each record"],
     ["Dead-letter topic", letters ? html`<${TopicLink} name=${letters} />` : "none"],
+    ...(backoff > 0 ? [["Back-off", format.duration(backoff), `doubles up to ${format.duration(number("moldau.share.backoff.max.ms"))}`]] : []),
+    ...(settings["moldau.share.order"] === "key" ? [["Order", "by key", "one record of a key at a time"]] : []),
+    ...(delay != null && delay >= 0 ? [["Delay", format.duration(delay), "after a record's timestamp"]] : []),
   ]} />`;
 }
 
