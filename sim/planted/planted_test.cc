@@ -179,7 +179,10 @@ INSTANTIATE_TEST_SUITE_P(
                       Plant{PlantedBug::kDeadLetterSkipped, "queue", "has no dead letter"},
                       Plant{PlantedBug::kLockedTwice, "queue", "locked twice"},
                       Plant{PlantedBug::kAcceptNotStored, "queue", "delivered again"},
-                      Plant{PlantedBug::kAbortedAcquired, "queue", "is aborted"}));
+                      Plant{PlantedBug::kAbortedAcquired, "queue", "is aborted"},
+                      Plant{PlantedBug::kOrderNotFenced, "queue", "out of order"},
+                      Plant{PlantedBug::kUnknownKeyPassed, "queue", "out of order"},
+                      Plant{PlantedBug::kBackoffForgotten, "queue", "in its back-off"}));
 
 INSTANTIATE_TEST_SUITE_P(
     OfTheTier, PlantedBugs,

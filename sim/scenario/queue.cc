@@ -16,7 +16,9 @@ using namespace std::chrono_literals;
 constexpr std::uint64_t kQueueStream = 0x7175657565000000ULL;
 
 bool queue_script(ClusterWorld& world) {
-  QueueLoad load(world, {}, world.rng().fork());
+  base::Rng rng = world.rng().fork();
+  const bool waits = rng.chance(2, 3);
+  QueueLoad load(world, {.waits = waits}, rng);
   if (!load.create()) return false;
   load.start_writers();
   if (!world.run_up_to(6s) || !cluster_script(world) || !world.heal()) return false;

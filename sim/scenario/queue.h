@@ -2,7 +2,8 @@
 // `cluster`. The topic is written with and without transactions, and may be compacted or trimmed.
 // Members stall, stand still, leave and die. Clients of each fourth world reach only a balancer or
 // an edge. When the troubles are over each group has to finish all records, and its ledger judges
-// them; then once more after a power loss of all nodes.
+// them; then once more after a power loss of all nodes. In two worlds of three, one group has an
+// order by key, a back-off, and perhaps a delay.
 #pragma once
 
 #include <array>
@@ -12,7 +13,7 @@
 
 namespace moldau::sim {
 
-inline constexpr std::array<std::string_view, 7> kQueueMarks = {
+inline constexpr std::array<std::string_view, 8> kQueueMarks = {
     "leader moved",
     "record delivered again",
     "lock renewed",
@@ -20,6 +21,7 @@ inline constexpr std::array<std::string_view, 7> kQueueMarks = {
     "dead letter of a rejected record",
     "dead letter at the delivery limit",
     "follower of a queue moved",
+    "record delivered in its key's order",
 };
 
 [[nodiscard]] WorldReport run_queue(const WorldOptions& options);

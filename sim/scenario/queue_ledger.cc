@@ -24,6 +24,32 @@ void QueueLedger::complain(JobPlace place, const std::string& text) {
                              place.partition.value(), place.offset.value(), text));
 }
 
+void QueueLedger::check_waits(const Delivery& delivery, const Job& job) {
+  if (rules_.delay && delivery.age_max < *rules_.delay) {
+    complain(delivery.place,
+             fmt::format("delivered {} ms early", (*rules_.delay - delivery.age_max).count()));
+  }
+  if (const auto& last = job.released; last && delivery.count > last->count &&
+                                       delivery.asked > last->sent &&
+                                       delivery.received < last->sent + rules_.backoff) {
+    complain(delivery.place,
+             fmt::format("delivered in its back-off at {} ms, released at {} ms",
+                         queue_millis(delivery.received), queue_millis(last->sent)));
+  }
+  if (!rules_.ordered) return;
+  auto& of_key = keys_[delivery.key];
+  for (auto later = of_key.upper_bound(delivery.place); later != of_key.end(); ++later) {
+    if (later->first.partition != delivery.place.partition) break;
+    if (later->second >= delivery.asked) continue;
+    complain(delivery.place,
+             fmt::format("out of order at {} ms: offset {} of its key was delivered at {} ms",
+                         queue_millis(delivery.received), later->first.offset.value(),
+                         queue_millis(later->second)));
+    break;
+  }
+  of_key.try_emplace(delivery.place, delivery.received);
+}
+
 void QueueLedger::delivered(const Delivery& delivery) {
   Job& job = jobs_[delivery.place];
   if (!job.tenures.empty() && job.value != delivery.value) {
@@ -43,9 +69,11 @@ void QueueLedger::delivered(const Delivery& delivery) {
     complain(delivery.place, fmt::format("delivered with the count {}, and the limit is {}",
                                          delivery.count, rules_.delivery_limit));
   }
+  check_waits(delivery, job);
   job.value = delivery.value;
   job.count = std::max(job.count, delivery.count);
   job.tenures.push_back({.member = delivery.member,
+                         .count = delivery.count,
                          .from = delivery.received,
                          .expires = delivery.asked + delivery.lock_time,
                          .lock_time = delivery.lock_time,
@@ -93,6 +121,9 @@ bool QueueLedger::extend_tenure(Job& job, const Response& response) {
   const bool in_time = response.ended < own->expires;
   if (in_time && response.confirmed && response.verdict == client::Verdict::kRenew) {
     own->expires = std::max(own->expires, response.sent + own->lock_time);
+  }
+  if (in_time && response.confirmed && response.verdict == client::Verdict::kRelease) {
+    job.released = {.count = own->count, .sent = response.sent};
   }
   for (const Tenure& other : job.tenures) {
     const base::Instant both = std::max(own->from, other.from);

@@ -2,6 +2,7 @@
 // it, and what was confirmed. It finds a record that two members have locked at once in one leader
 // epoch, one that is delivered after a confirmed accept or reject, an aborted one under
 // read_committed, and in the end one that is lost, or has a dead letter wrongly or not at all.
+// In a group that lets records wait, it finds one that comes out of its key's order, or early.
 // Instants are the world's. Outside the seam.
 #pragma once
 
@@ -30,6 +31,9 @@ struct QueueRules {
   bool read_committed = false;
   bool dead_letters = false;
   int delivery_limit = 2;
+  bool ordered = false;
+  base::Milliseconds64 backoff{0};  // after each failed delivery, or longer
+  std::optional<base::Milliseconds64> delay{};
 };
 
 // What a consumer with the group's isolation level reads in the end.
@@ -58,6 +62,8 @@ class QueueLedger {
     base::Instant received;
     base::Duration lock_time{0};
     bool commit_asked = true;  // or it is of no transaction
+    std::string key{};
+    base::Milliseconds64 age_max{0};  // by its timestamp and the latest clock of any server
   };
   // Of a request in the session that the delivery came in, and that was still open.
   struct Response {
@@ -100,6 +106,7 @@ class QueueLedger {
  private:
   struct Tenure {
     std::string member;
+    int count = 0;
     base::Instant from;
     base::Instant expires;  // not before
     base::Duration lock_time{0};
@@ -118,8 +125,15 @@ class QueueLedger {
     // One that was confirmed within its lock. A later one is confirmed too, and has no effect, when
     // the start offset has passed the record.
     std::optional<client::Verdict> binding;
+    // The last release that was confirmed within its lock.
+    struct Release {
+      int count = 0;
+      base::Instant sent;
+    };
+    std::optional<Release> released;
   };
 
+  void check_waits(const Delivery& delivery, const Job& job);
   // Yields whether the member had the lock until the response.
   bool extend_tenure(Job& job, const Response& response);
   [[nodiscard]] bool may_be_at_limit(const Job& job) const;
@@ -132,6 +146,8 @@ class QueueLedger {
   Problems* problems_;
   std::map<JobPlace, Job> jobs_;
   std::set<JobPlace> lost_;
+  // By key: when a member first had each of its records.
+  std::map<std::string, std::map<JobPlace, base::Instant>> keys_;
   std::vector<base::Instant> lost_fetches_;  // in order
   std::optional<base::Instant> outage_end_;
   std::uint64_t confirmed_ = 0;

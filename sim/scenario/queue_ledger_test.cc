@@ -67,6 +67,35 @@ TEST_F(QueueLedgerTest, DemandsTheRecordAtAReusedOffset) {
   EXPECT_EQ(found(), "");
 }
 
+TEST_F(QueueLedgerTest, FindsARecordAfterALaterOneOfItsKey) {
+  use({.delivery_limit = 3, .ordered = true});
+  QueueLedger::Delivery later = delivery("b", 200);
+  later.place.offset += 1;
+  ledger_.delivered(delivery("a", 100));
+  ledger_.delivered(later);
+  QueueLedger::Delivery overtaken = delivery("a", 250, 2);
+  overtaken.asked = at(150);
+  ledger_.delivered(overtaken);
+  EXPECT_EQ(found(), "") << "its response may have been under way";
+  ledger_.delivered(delivery("a", 300, 3));
+  EXPECT_EQ(found(), "out of order at 300 ms: offset 8 of its key was delivered at 200 ms");
+}
+
+TEST_F(QueueLedgerTest, FindsARecordThatComesEarly) {
+  using namespace std::chrono_literals;
+  use({.delivery_limit = 3, .backoff = 100ms});
+  ledger_.delivered(delivery("a", 100));
+  say("a", 100, 150, Verdict::kRelease);
+  ledger_.delivered(delivery("a", 250, 2));
+  say("a", 250, 260, Verdict::kRelease);
+  EXPECT_EQ(found(), "");
+  ledger_.delivered(delivery("a", 300, 3));
+  EXPECT_EQ(found(), "delivered in its back-off at 300 ms, released at 260 ms");
+  use({.delay = 5ms});
+  ledger_.delivered(delivery("a", 400));
+  EXPECT_EQ(found(), "delivered 5 ms early");
+}
+
 TEST_F(QueueLedgerTest, FindsTwoLocksAtOnce) {
   ledger_.delivered(delivery("a", 100));
   ledger_.delivered(delivery("b", 200, 2));

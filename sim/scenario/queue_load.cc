@@ -87,9 +87,16 @@ QueueLoad::QueueLoad(ClusterWorld& world, QueueLoadOptions options, base::Rng rn
   add_group(options_.others_topic ? "guest" : "strict",
             {.read_committed = true, .dead_letters = true, .delivery_limit = 4}, 0s);
   if (options_.others_topic) return;
-  const QueueRules rules{.read_committed = rng_.chance(1, 3),
-                         .dead_letters = rng_.chance(1, 2),
-                         .delivery_limit = one_of(rng_, {2, 3, 10})};
+  QueueRules rules{.read_committed = rng_.chance(1, 3),
+                   .dead_letters = rng_.chance(1, 2),
+                   .delivery_limit = one_of(rng_, {2, 3, 10})};
+  if (options_.waits) {
+    // A key's records wait for each failure, and must not pile up.
+    rules.delivery_limit = std::min(rules.delivery_limit, 3);
+    rules.ordered = true;
+    rules.backoff = one_of(rng_, {100ms, 900ms});
+    if (rng_.chance(1, 3)) rules.delay = 400ms;
+  }
   const base::Duration delay = rng_.chance(1, 2) ? 0s : up_to(rng_, 20s);
   add_group("drawn", rules, options_.tiered ? delay + kJobsLeaveDisksWithin : delay);
 }
@@ -175,6 +182,12 @@ rt::Task<QueueLoad::Result> QueueLoad::create_all(client::Cluster* cluster) {
         {"errors.deadletterqueue.copy.record.enable", rng_.chance(1, 2) ? "true" : "false"}};
     if (rules.dead_letters) {
       changes.push_back({"errors.deadletterqueue.topic.name", letters_topic().value()});
+    }
+    if (rules.ordered) {
+      changes.push_back({"moldau.share.order", "key"});
+      changes.push_back({"moldau.share.backoff.ms", std::to_string(rules.backoff.count())});
+      changes.push_back(
+          {"moldau.share.delay.ms", std::to_string(rules.delay.value_or(-1ms).count())});
     }
     CO_TRY(co_await client::SettingsAdmin(*cluster).change(client::ConfigResource::kGroup,
                                                            group->id.value(), std::move(changes)));

@@ -24,6 +24,7 @@ struct QueueLoadOptions {
   std::optional<base::TopicName> others_topic = std::nullopt;
   bool tiered = false;  // then it is not compacted, which would keep all records on the disks
   TopicConfigs configs = {};
+  bool waits = false;  // the second group has an order, a back-off, and perhaps a delay
 };
 
 class QueueLoad {

@@ -1,5 +1,6 @@
 #include "sim/scenario/queue_worker.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -15,6 +16,8 @@ using namespace std::chrono_literals;
 
 // A broker's loops learn of a new leader a moment after its metadata has it.
 constexpr base::Duration kLeaderChangeSettles = 100ms;
+// A server's clock that was set back may have run on for so long after the last look at it.
+constexpr base::Milliseconds64 kClockUnseen = 25ms;
 // Nobody can process the records at these offsets, so they reach the delivery limit.
 constexpr std::int64_t kPoisonEvery = 23;
 
@@ -33,6 +36,7 @@ void QueueDesk::look_at_leaders() {
   for (const FormerServer& former : servers.former()) processes.push_back(former.process.get());
   for (const BrokerProcess* process : processes) {
     if (!process->serving()) continue;
+    latest_time = std::max(latest_time, process->broker().loop0().read_clocks().wall);
     const auto image = process->broker().image();
     const metadata::Topic* topic = image->topic(topic_.view());
     if (topic == nullptr) continue;
@@ -174,7 +178,11 @@ void QueueWorker::collect() {
                         .asked = of_world(from.asked),
                         .received = of_world(from.received),
                         .lock_time = from.lock_time,
-                        .commit_asked = !desk_->uncommitted.contains(value)});
+                        .commit_asked = !desk_->uncommitted.contains(value),
+                        .key = std::string(base::as_text(one.record.key.value_or(base::Bytes()))),
+                        .age_max = base::Milliseconds64(desk_->latest_time - one.record.timestamp) +
+                                   kClockUnseen});
+    if (ledger_->rules().ordered) loop().mark("record delivered in its key's order");
     held_.push_back(one.lock);
   }
   for (const client::AcknowledgeOutcome& outcome : consumer_->take_outcomes()) take(outcome);

@@ -35,6 +35,8 @@ class QueueDesk {
   [[nodiscard]] QueueLedger::SteadyEpoch epoch_since(base::PartitionIndex partition,
                                                      base::Instant since);
 
+  // No server's wall clock has shown more, as far as look_at_leaders() has seen.
+  base::Timestamp latest_time{0};
   // Values of transactions whose commit nobody has asked for.
   std::set<std::string> uncommitted;
   bool calm = false;  // workers neither stall nor forget

@@ -196,6 +196,7 @@ json::object group_document(const survey::GroupLag& lag, base::Timestamp now) {
       ids.emplace_back(lag.group.members[member].id);
     if (!ids.empty()) entry["member_id"] = ids.front();
     if (lag.group.type == "share") entry["member_ids"] = std::move(ids);
+    if (lag.group.type == "share") entry["waiting"] = nullptr;
     if (const auto& waits = partition.waits) {
       entry["waiting"] = {
           {"backoff", waits->backoff}, {"delay", waits->delay}, {"key", waits->key}};

@@ -8,11 +8,6 @@ Feature::~Feature() = default;
 rt::Task<std::expected<void, std::string>> Feature::start() { co_return {}; }
 rt::Task<> Feature::flush() { co_return; }
 rt::Task<> Feature::stop_on_loop(ApiContext* /*shard*/) { co_return; }
-rt::Task<> Feature::add_share_waits(
-    const base::GroupId* /*group*/,
-    std::map<base::TopicIdPartition, wire::UnknownTags>* /*places*/) {
-  co_return;
-}
 rt::Task<> Feature::remove_awaited_topics(ApiContext* /*shard*/,
                                           std::set<base::TopicName>* /*names*/) {
   co_return;

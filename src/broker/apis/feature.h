@@ -13,7 +13,6 @@
 
 #include <cstddef>
 #include <expected>
-#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -81,9 +80,6 @@ class Feature {
 
   // A client has asked the broker for its health, with a DescribeLogDirs request.
   virtual void add_beside_health(wire::UnknownTags& /*response*/) const {}
-  // Adds to the tagged fields of each partition why the share group's records wait here.
-  virtual rt::Task<> add_share_waits(const base::GroupId* group,
-                                     std::map<base::TopicIdPartition, wire::UnknownTags>* places);
   // For /readyz and `moldau check`, while the node serves.
   virtual void check_health(Health& /*health*/) const {}
   // On each loop, at any time. Only loop 0 adds what the loops share.

@@ -15,8 +15,8 @@
 #include "client/client_error.h"
 #include "client/cluster.h"
 #include "rt/task.h"
-#include "wire/group_tags.h"
 #include "wire/last_rebalance.h"
+#include "wire/waits_tags.h"
 
 namespace moldau::client {
 

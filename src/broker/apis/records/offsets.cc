@@ -12,8 +12,8 @@
 #include "apis/share/share_waits.h"
 #include "replication/read_policy.h"
 #include "replication/topic_lookup.h"
-#include "wire/group_tags.h"
 #include "wire/tag_content.h"
+#include "wire/waits_tags.h"
 
 namespace moldau::broker {
 namespace {

@@ -16,6 +16,7 @@
 #include "wire/lists_tags.h"
 #include "wire/share_tags.h"
 #include "wire/tag_content.h"
+#include "wire/waits_tags.h"
 
 namespace moldau::broker {
 namespace {

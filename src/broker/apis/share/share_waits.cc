@@ -10,7 +10,10 @@ namespace {
 
 rt::Task<> ask_for_share_waits(BrokerServices* broker, const base::GroupId* group,
                                ShareWaitTags* places) {
-  for (const auto& feature : broker->features()) co_await feature->add_share_waits(group, places);
+  for (const auto& feature : broker->features()) {
+    auto* source = dynamic_cast<ShareWaitSource*>(&*feature);
+    if (source != nullptr) co_await source->add_share_waits(group, places);
+  }
 }
 
 }  // namespace

@@ -1,6 +1,6 @@
 add_module(share DEPS base wire)
 plant_for_sim(share deliveries.cc schedule.cc)
-add_test_binary(share_planted_test TIER unit
+add_test_binary(share_planted_test TIER unit OPTIMISED
   SOURCES deliveries_model_test.cc deliveries.cc schedule.cc
   DEPS share)
 target_compile_definitions(share_planted_test PRIVATE MOLDAU_PLANTED_BUGS)

@@ -9,9 +9,9 @@
 #include "share_leader/loop_shares.h"
 #include "share_leader/share_partition.h"
 #include "share_leader/share_requests.h"
-#include "wire/group_tags.h"
 #include "wire/share_acknowledge_request.h"
 #include "wire/share_fetch_request.h"
+#include "wire/waits_tags.h"
 
 namespace moldau::broker {
 namespace {
@@ -75,7 +75,7 @@ MetricFamilies share_metrics(const ShareCounts& counts, std::size_t sessions) {
   return families;
 }
 
-class ShareLeader final : public Feature {
+class ShareLeader final : public Feature, public ShareWaitSource {
  public:
   explicit ShareLeader(BrokerServices& broker) : broker_(&broker), shares_(broker) {}
 

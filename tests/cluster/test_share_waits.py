@@ -1,0 +1,127 @@
+"""Back-off, order and delay on the wire: wake-ups, cut batches, other features, and the reasons."""
+
+import concurrent.futures
+import json
+import struct
+
+from harness import Cluster, expect, guards
+from share_wire import ACCEPT, FAST, REJECT, RELEASE, Member, Queue, ask, batch, port_of
+from batches import Record
+
+ORDER = "moldau.share.order=key"
+HOUR = 3_600_000
+
+
+def same(found, expected):
+    expect(found == expected, f"{found} instead of {expected}")
+
+
+def keyed(keys, **options):
+    return batch(*(Record(b"value %d" % i, key.encode()) for i, key in enumerate(keys)), **options)
+
+
+def member_of(queue, name="ann"):
+    return Member(queue, port_of(queue.cluster.leader(queue.name)), name)
+
+
+def records_in_first_batch(member):
+    return struct.unpack(">i", member.entries[0]["records"][57:61])[0]
+
+
+def check_wake_ups(cluster):
+    """Each fetch waits for longer than the test's connections do, unless it is woken."""
+    queue = Queue(cluster, "woken", 1, ORDER, "moldau.share.backoff.ms=200",
+                  "moldau.share.delay.ms=0")
+    ann, bob = member_of(queue), member_of(queue, "bob")
+    queue.append(keyed("aaaaaaaa", packed=True, age=-500))
+    same(ann.fetch(wait=HOUR), [(0, 0, 1)])
+    same(records_in_first_batch(ann), 1)
+    same(ann.fetch(acks=[(0, 0, RELEASE)], wait=HOUR), [(0, 0, 2)])
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        waiting = pool.submit(bob.fetch, wait=HOUR)
+        same(ann.acknowledge([(0, 0, ACCEPT)]), 0)
+        same(waiting.result(), [(1, 1, 1)])
+
+
+def check_trims_and_letters(cluster):
+    """The topic for the letters does not exist, so they wait."""
+    queue = Queue(cluster, "trimmed", 1, ORDER, f"moldau.share.backoff.ms={HOUR}",
+                  "errors.deadletterqueue.topic.name=dlq.none")
+    ann = member_of(queue)
+    queue.append(keyed("aaaa"))
+    same(ann.fetch(), [(0, 0, 1)])
+    same(ann.fetch(acks=[(0, 0, RELEASE)], wait=0), [])
+    ask(cluster.leader(queue.name), "DeleteRecords", 2, name=queue.name, partition_index=0,
+        offset=2)
+    same(ann.fetch(), [(2, 2, 1)])
+    same(ann.fetch(acks=[(2, 2, REJECT)]), [(3, 3, 1)])
+
+
+def check_transactions(cluster):
+    queue = Queue(cluster, "committed", 1, ORDER, "share.isolation.level=read_committed")
+    node = cluster[1]
+    ask(node, "FindCoordinator", 3, key="t", key_type=1)
+    for committed in False, True:
+        producer = cluster.wait("a producer id", lambda: (
+            made := ask(node, "InitProducerId", 2, transactional_id="t")) and made[
+                "error_code"] == 0 and made)
+        ids = {"transactional_id": "t", "producer_id": producer["producer_id"],
+               "producer_epoch": producer["producer_epoch"]}
+        ask(node, "AddPartitionsToTxn", 3, name=queue.name, partitions=[0],
+            **{f"v3_and_below_{key}": value for key, value in ids.items()})
+        ask(node, "Produce", 9, transactional_id="t", acks=-1, name=queue.name, index=0,
+            records=keyed("aa", producer=(ids["producer_id"], ids["producer_epoch"], 0),
+                          transactional=True))
+        same(ask(node, "EndTxn", 3, committed=committed, **ids)["error_code"], 0)
+    ann = member_of(queue)
+    same(ann.fetch(), [(3, 3, 1)])
+    same(ann.fetch(acks=[(3, 3, ACCEPT)]), [(4, 4, 1)])
+    same(ann.acknowledge([(4, 4, ACCEPT)]), 0)
+    cluster.wait("the last marker is passed", lambda: queue.start_offset() == 6)
+
+
+@guards("queue")
+def test_one_node(folder):
+    with Cluster(folder, 1, FAST) as cluster:
+        check_wake_ups(cluster)
+        check_trims_and_letters(cluster)
+        check_transactions(cluster)
+
+
+def waiting_in(cluster, group):
+    described = json.loads(cluster.run("group", "describe", group, "--json").stdout)
+    return [place["waiting"] for place in described[0]["partitions"]]
+
+
+def test_each_leader_says_why_records_wait(folder):
+    """Only one of the three leaders is the group's coordinator."""
+    with Cluster(folder, 3, FAST) as cluster:
+        queue = Queue(cluster, "work", 3, ORDER, f"moldau.share.backoff.ms={HOUR}",
+                      "moldau.share.delay.ms=0")
+        members = []
+        for partition in range(3):
+            queue.append(keyed("aaaa", age=1000), partition)
+            queue.append(keyed("bc", age=-HOUR // 2), partition)
+        for partition in range(3):
+            ann = Member(queue, port_of(cluster.leader("work", partition)), f"ann{partition}")
+            cluster.wait("a record", lambda ann=ann: ann.fetch_all(wait=500))
+            same(ann.fetch_all(acks={partition: [(0, 0, RELEASE)]}, wait=0), {})
+            members.append(ann)
+        wanted = {"backoff": 1, "delay": 2, "key": 3}
+        cluster.wait("describe has the reasons", lambda: waiting_in(cluster, "work") == [wanted] * 3)
+        lines = [line.split() for line in cluster.run("group", "describe", "work").stdout.split("\n")]
+        expect(["work", "2", "1", "2", "3"] in lines, lines)
+        shown = json.loads(cluster[1].get("/v1/groups/work")[1])
+        same([place["waiting"] for place in shown["partition_page"]["items"]], [wanted] * 3)
+        same(shown["share_settings"]["moldau.share.order"], "key")
+        for reason, count in wanted.items():
+            series = f'moldau_share_records_waiting{{reason="{reason}"}}'
+            same(sum(node.metric(series) for node in cluster), 3 * count)
+
+        queue.set("moldau.share.order=none", "moldau.share.backoff.ms=0",
+                  "moldau.share.delay.ms=-1")
+        for partition, ann in enumerate(members):
+            same(cluster.wait("the records", lambda ann=ann: ann.fetch_all(wait=500)),
+                 {partition: [(0, 0, 2), (1, 5, 1)]})
+        same(waiting_in(cluster, "work"), [None] * 3)
+        expect("wait" not in cluster.run("group", "describe", "work").stdout, "nothing waits")
