@@ -108,9 +108,9 @@ def test_each_leader_says_why_records_wait(folder):
             same(ann.fetch_all(acks={partition: [(0, 0, RELEASE)]}, wait=0), {})
             members.append(ann)
         wanted = {"backoff": 1, "delay": 2, "key": 3}
-        cluster.wait("describe has the reasons", lambda: waiting_in(cluster, "work") == [wanted] * 3)
-        lines = [line.split() for line in cluster.run("group", "describe", "work").stdout.split("\n")]
-        expect(["work", "2", "1", "2", "3"] in lines, lines)
+        cluster.wait("the reasons", lambda: waiting_in(cluster, "work") == [wanted] * 3)
+        text = cluster.run("group", "describe", "work").stdout
+        expect(["work", "2", "1", "2", "3"] in map(str.split, text.splitlines()), text)
         shown = json.loads(cluster[1].get("/v1/groups/work")[1])
         same([place["waiting"] for place in shown["partition_page"]["items"]], [wanted] * 3)
         same(shown["share_settings"]["moldau.share.order"], "key")
