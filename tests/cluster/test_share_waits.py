@@ -125,3 +125,39 @@ def test_each_leader_says_why_records_wait(folder):
                  {partition: [(0, 0, 2), (1, 5, 1)]})
         same(waiting_in(cluster, "work"), [None] * 3)
         expect("wait" not in cluster.run("group", "describe", "work").stdout, "nothing waits")
+
+
+def test_windows_shrink_when_the_memory_for_groups_is_short(folder):
+    """The node has 1,152 units of 4 KiB, and each full schedule takes 47."""
+    def used():
+        return sum(node.metric(f'moldau_limit_used{{limit="share.partitions",loop="{loop}"}}')
+                   for loop in range(2))
+
+    def take(offset, acks):
+        """That record of each partition."""
+        missing = set(range(partitions))
+
+        def fetch():
+            for partition, ranges in ann.fetch_all(acks=dict(acks), wait=500).items():
+                same(ranges, [(offset, offset, 1)])
+                missing.remove(partition)
+            acks.clear()
+            return not missing
+        expect(fetch() or cluster.wait(f"offset {offset} comes", fetch), "records are missing")
+
+    partitions = 24
+    with Cluster(folder, 1, FAST | {"moldau.memory.limit.bytes": 32 << 20}) as cluster:
+        node = cluster[1]
+        queue = Queue(cluster, "work", partitions, ORDER, "share.partition.max.record.locks=4000")
+        ann, records = member_of(queue), keyed("a" * 6000, packed=True)
+        for partition in range(partitions):
+            queue.append(records, partition)
+        take(0, {})
+        expect(1152 / 2 < used() <= 1152 * 3 / 4 + partitions, f"{used()} units")
+        seen = node.metric('moldau_share_records_waiting{reason="key"}')
+        expect(seen < partitions * 3999, "each window is whole")
+        for offset in range(1, 70):
+            take(offset, {index: [(offset - 1, offset - 1, ACCEPT)] for index in range(partitions)})
+        queue.set("moldau.share.order=none")
+        ann.acknowledge({index: [(69, 69, ACCEPT)] for index in range(partitions)})
+        cluster.wait("the memory is given back", lambda: used() == partitions)
