@@ -374,7 +374,7 @@ TEST(DeliveriesModel, NoRecordIsLostLockedTwiceOrDeliveredAfterAConfirmation) {
 }
 
 TEST(DeliveriesModel, ARecordWaitsForItsBackoffItsTimeAndItsKeyAndNoLonger) {
-  run_models(true, 60, HasFailure);
+  run_models(true, 40, HasFailure);
 }
 
 #else

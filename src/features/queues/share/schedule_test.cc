@@ -222,7 +222,14 @@ TEST_F(ScheduleTest, LettersThatPileUpStopThePartitionInTheEnd) {
   rules.dead_letters = true;
   rules.locks_max = 1;
   begin(std::string(kRangesBehindLettersMax + 9, 'a'));
+  Stored stored;
+  // Neighbours with one count would be joined.
   std::int64_t rejected = 0;
+  for (; rejected < std::int64_t{kRangesBehindLettersMax} - 5; ++rejected) {
+    const auto count = static_cast<std::int16_t>(1 + (rejected % 2));
+    stored.ranges.push_back({between(rejected, rejected + 1), State::kArchiving, count});
+  }
+  load(stored);
   while (!fetch().empty()) say(kReject, rejected++);
   EXPECT_EQ(rejected, kRangesBehindLettersMax + 1);
 }

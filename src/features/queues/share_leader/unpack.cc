@@ -24,6 +24,7 @@ bool outline_batch(const base::SharedBytes& bytes, share::Offsets offsets,
     const auto more = reader->next(record);
     if (!more || !*more) return more.has_value();
     if (record.offset < terms.from) continue;
+    if (record.offset >= outline.offsets.end) return true;
     const bool ascends = outline.records.empty() || outline.records.back().offset < record.offset;
     if (!ascends || !offsets.contains(record.offset)) return false;
     if (outline.records.size() == terms.records_max) {
