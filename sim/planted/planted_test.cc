@@ -180,9 +180,9 @@ INSTANTIATE_TEST_SUITE_P(
                       Plant{PlantedBug::kLockedTwice, "queue", "locked twice"},
                       Plant{PlantedBug::kAcceptNotStored, "queue", "delivered again"},
                       Plant{PlantedBug::kAbortedAcquired, "queue", "is aborted"},
-                      Plant{PlantedBug::kOrderNotFenced, "queue", "out of order"},
+                      Plant{PlantedBug::kOrderNotFenced, "queue", "out of order", {}, 41},
                       Plant{PlantedBug::kUnknownKeyPassed, "queue", "out of order"},
-                      Plant{PlantedBug::kBackoffForgotten, "queue", "in its back-off"}));
+                      Plant{PlantedBug::kBackoffForgotten, "queue", "in its back-off", {}, 15}));
 
 INSTANTIATE_TEST_SUITE_P(
     OfTheTier, PlantedBugs,

@@ -58,4 +58,20 @@ bool QueueLoad::stop_state_writes(ClusterWorld& world) {
   return true;
 }
 
+bool QueueLoad::lose_power_at_a_hand_over(ClusterWorld& world) {
+  using namespace std::chrono_literals;
+  if (!options_.waits) return true;
+  const QueueLedger& ledger = groups_.back()->ledger;
+  const std::uint64_t before = ledger.hand_overs();
+  const base::Instant deadline = trial_->world().now() + 5s;
+  const auto is_time = [&] {
+    return ledger.hand_overs() > before || trial_->world().now() >= deadline;
+  };
+  if (!trial_->run_until(is_time, kProgressLimit, "time does not pass")) return false;
+  if (ledger.hand_overs() == before) return true;
+  trial_->mark("power lost at the hand-over of a key");
+  for (std::size_t i = 0; i < world.servers().size(); ++i) world.crash(i, CrashKind::kPower);
+  return world.heal();
+}
+
 }  // namespace moldau::sim

@@ -47,6 +47,11 @@ void QueueLedger::check_waits(const Delivery& delivery, const Job& job) {
                          queue_millis(later->second)));
     break;
   }
+  if (!of_key.empty() && of_key.rbegin()->first < delivery.place) {
+    const Job& last = jobs_[of_key.rbegin()->first];
+    const bool of_another = !last.tenures.empty() && last.tenures.back().member != delivery.member;
+    if (of_another && last.accept_sent && !last.confirmed) ++hand_overs_;
+  }
   of_key.try_emplace(delivery.place, delivery.received);
 }
 

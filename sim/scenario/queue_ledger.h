@@ -102,6 +102,8 @@ class QueueLedger {
 
   [[nodiscard]] const QueueRules& rules() const { return rules_; }
   [[nodiscard]] std::uint64_t confirmed() const { return confirmed_; }
+  // Deliveries of a key whose last record another member had, who has seen no confirmation yet.
+  [[nodiscard]] std::uint64_t hand_overs() const { return hand_overs_; }
 
  private:
   struct Tenure {
@@ -151,6 +153,7 @@ class QueueLedger {
   std::vector<base::Instant> lost_fetches_;  // in order
   std::optional<base::Instant> outage_end_;
   std::uint64_t confirmed_ = 0;
+  std::uint64_t hand_overs_ = 0;
 };
 
 }  // namespace moldau::sim

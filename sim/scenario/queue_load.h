@@ -45,12 +45,14 @@ class QueueLoad {
   // After finish_and_judge(): the log loses the records from this offset on.
   void truncated(JobPlace from);
 
-  // Two faults of a whole cluster, while the writers run. They run afterwards, too.
+  // Faults of a whole cluster, while the writers run. They run afterwards, too.
   // A follower leaves a partition and comes back. The leader stays, and so must its locks.
   [[nodiscard]] bool move_a_follower(ClusterWorld& world);
   // The share state takes no writes for minutes, while members fetch. Only with three brokers,
   // where each of them has all of that state.
   [[nodiscard]] bool stop_state_writes(ClusterWorld& world);
+  // All nodes lose power just when a key of the ordered group has gone to another member.
+  [[nodiscard]] bool lose_power_at_a_hand_over(ClusterWorld& world);
 
  private:
   using Result = client::ClientResult<void>;
