@@ -6,7 +6,9 @@
 #include <utility>
 
 #include "config/guards.h"
+#include "config/share_settings.h"
 #include "config/table.h"
+#include "config/topic_config.h"
 #include "config/value.h"
 #include "metrics/metrics_parts.h"
 #include "survey/cluster_rules.h"
@@ -81,6 +83,26 @@ void add_coordinated_groups(const broker::GroupLags& groups, survey::CheckFacts&
   }
 }
 
+// Only for the topics of a group with a delay does the node work out what they inherit.
+void add_delays(const broker::CheckInputs& inputs, survey::CheckFacts& facts) {
+  for (const survey::GroupFacts& group : facts.groups) {
+    const auto& own = inputs.image->configs(metadata::ResourceType::kGroup, group.name);
+    if (own.empty()) continue;
+    const auto delay = config::resolve_share_group(inputs.settings, own).delay;
+    if (!delay) continue;
+    facts.delays[group.name] = *delay;
+    for (const survey::GroupPosition& position : group.positions) {
+      const std::string& name = position.partition.topic.value();
+      config::Values& settings = facts.topics[name];
+      if (settings.contains("retention.ms") && settings.contains("cleanup.policy")) continue;
+      const config::TopicConfig topic = config::resolve_topic(
+          inputs.settings, inputs.image->configs(metadata::ResourceType::kTopic, name));
+      settings.try_emplace("retention.ms", std::to_string(topic.retention_time.count()));
+      settings.try_emplace("cleanup.policy", topic.cleanup_delete ? "delete" : "compact");
+    }
+  }
+}
+
 survey::Findings findings_of_node(const NodeMetrics& metrics) {
   const broker::CheckInputs& inputs = metrics.check_inputs;
   if (inputs.image == nullptr) return {};
@@ -91,6 +113,7 @@ survey::Findings findings_of_node(const NodeMetrics& metrics) {
   }
   add_settings_on_topics(*inputs.image, facts);
   add_coordinated_groups(metrics.groups, facts);
+  add_delays(inputs, facts);
   facts.residency.topics = inputs.residency;
   return survey::check_cluster(facts);
 }

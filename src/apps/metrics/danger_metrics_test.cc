@@ -48,6 +48,14 @@ struct JudgedNode {
   void set(const std::string& key, const std::string& value) {
     metrics.check_inputs.settings.file[key] = value;
   }
+  void delay(const std::string& milliseconds) {
+    metrics.groups.lags[0].partition.topic = base::TopicName("t");
+    apply(wire::ConfigRecord{
+        .resource_type = static_cast<std::int8_t>(metadata::ResourceType::kGroup),
+        .resource_name = "g",
+        .name = "moldau.share.delay.ms",
+        .value = milliseconds});
+  }
   [[nodiscard]] std::string page() const {
     MetricsText text;
     add_danger_metrics(text, metrics);
@@ -88,6 +96,7 @@ constexpr DangerCause kDangerCauses[] = {
            .value = "True"});
      }},
     {"group-lost-records", [](JudgedNode& n) { n.metrics.groups.lags[0].start = base::Offset(6); }},
+    {"share-delay-beyond-retention", [](JudgedNode& n) { n.delay("604800000"); }},
     {"open-listener",
      [](JudgedNode& n) {
        n.set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
@@ -123,6 +132,13 @@ TEST(DangerMetrics, AWarningIsNoDanger) {
   node.metrics.groups.members.clear();
   EXPECT_TRUE(node.dangers().empty()) << node.page();
   EXPECT_TRUE(node.page().contains("moldau_dangers{finding=\"open-listener\"} 0\n"));
+}
+
+TEST(DangerMetrics, ADelayWithinTheRetentionThatATopicInheritsIsNoDanger) {
+  JudgedNode node;
+  node.delay("604800000");
+  node.set("log.retention.hours", "169");
+  EXPECT_TRUE(node.dangers().empty()) << node.page();
 }
 
 TEST(DangerMetrics, ADiskFillsByItsShareAndNotByItsBytes) {

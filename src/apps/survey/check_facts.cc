@@ -8,6 +8,7 @@
 #include "config/describe.h"
 #include "config/layers.h"
 #include "config/link_settings.h"
+#include "config/share_settings.h"
 #include "metadata/mismatch.h"
 #include "metadata/rack_tags.h"
 #include "survey/access.h"
@@ -80,12 +81,17 @@ bool is_silent(const wire::DescribeQuorumResponse::PartitionData& quorum,
   });
 }
 
-rt::Task<client::ClientResult<void>> add_unused_settings(client::Cluster& cluster,
-                                                         CheckFacts& facts) {
+rt::Task<client::ClientResult<void>> add_other_settings(client::Cluster& cluster,
+                                                        CheckFacts& facts) {
   client::SettingsAdmin admin(cluster);
   for (const ConfigResource kind : {ConfigResource::kGroup, ConfigResource::kClientMetrics}) {
     const auto described = co_await admin.describe(kind, CO_TRY(co_await admin.names(kind)));
     add_unused(kind, described, facts);
+    for (const auto& [name, settings] : described) {
+      if (kind != ConfigResource::kGroup || !settings) continue;
+      const auto delay = config::resolve_share_group({}, values_in_force(*settings)).delay;
+      if (delay) facts.delays[name] = *delay;
+    }
   }
   co_return {};
 }
@@ -215,10 +221,13 @@ namespace {
 // Ends of each topic that some group has committed offsets for, asked once.
 class TopicEnds {
  public:
-  TopicEnds(client::Cluster& cluster, CheckFacts& facts)
-      : cluster_(&cluster),
-        facts_(&facts),
-        old_(cluster.loop().wall_now().value() - std::chrono::milliseconds(kOldRecords).count()) {}
+  // A record that waits for its group's `delay` is not old.
+  TopicEnds(client::Cluster& cluster, CheckFacts& facts, base::Milliseconds64 delay)
+      : cluster_(&cluster), facts_(&facts) {
+    const std::int64_t old =
+        cluster.loop().wall_now().value() - std::chrono::milliseconds(kOldRecords).count();
+    old_ = std::max(old, delay.count()) - delay.count();
+  }
 
   // Nothing for a partition that is gone, or whose leader does not tell: that is in `not_seen`.
   rt::Task<std::optional<GroupPosition>> position(client::CommittedOffset committed) {
@@ -268,13 +277,13 @@ class TopicEnds {
 
   client::Cluster* cluster_;
   CheckFacts* facts_;
-  std::int64_t old_;
+  std::int64_t old_ = 0;
   std::map<base::TopicName, Ends> ends_;
 };
 
 rt::Task<client::ClientResult<void>> add_groups(client::Cluster& cluster, CheckFacts& facts) {
   client::GroupAdmin admin(cluster);
-  TopicEnds ends(cluster, facts);
+  std::map<base::Milliseconds64, TopicEnds> by_delay;
   for (const client::ListedGroup& listed : CO_TRY(co_await admin.list())) {
     GroupFacts group{.name = listed.id.value(),
                      .has_members = listed.state != "Empty" && listed.state != "Dead",
@@ -284,6 +293,10 @@ rt::Task<client::ClientResult<void>> add_groups(client::Cluster& cluster, CheckF
       facts.not_seen.push_back(committed.error().message);
       continue;
     }
+    const auto delayed = facts.delays.find(group.name);
+    const bool waits = listed.protocol_type == "share" && delayed != facts.delays.end();
+    const auto delay = waits ? delayed->second : base::Milliseconds64(0);
+    TopicEnds& ends = by_delay.try_emplace(delay, cluster, facts, delay).first->second;
     for (const client::CommittedOffset& offset : *committed) {
       const auto position = co_await ends.position(offset);
       if (position) group.positions.push_back(*position);
@@ -438,7 +451,7 @@ rt::Task<client::ClientResult<CheckFacts>> check_facts(client::Cluster& cluster,
   }
   co_await add_dirs(cluster, facts.cluster.brokers);
   for (const auto add : {&add_health, &add_topic_settings, &add_broker_settings,
-                         &add_unused_settings, &add_groups_and_transactions}) {
+                         &add_other_settings, &add_groups_and_transactions}) {
     const auto added = co_await add(cluster, facts);
     if (!added) facts.not_seen.push_back(added.error().message);
   }

@@ -82,6 +82,7 @@ struct CheckFacts {
   std::set<base::BrokerId> observers;  // that fetch, and do not have a voter's node id
   std::string quorum_silence;          // why no leader has described the quorum in time
   std::vector<GroupFacts> groups;
+  std::map<std::string, base::Milliseconds64> delays{};  // moldau.share.delay.ms, by group
   std::vector<wire::DescribeLinksResponse::Link> links;
   std::vector<wire::DescribeLinksResponse::UnlinkedMirror> unlinked_mirrors;
   wire::DescribeResidencyResponse residency;

@@ -9,6 +9,7 @@
 #include "survey/cluster_rules.h"
 #include "survey/remedies.h"
 #include "survey/settings_rules.h"
+#include "survey/units.h"
 #include "wire/link_commands.h"
 
 namespace moldau::survey {
@@ -266,6 +267,40 @@ void endless_topics(const CheckFacts& facts, Findings& found) {
       deleting_fix(kLossAfterWeek, inherited_setting_fix(facts, kWeekOfRetention, unlimited)));
 }
 
+// After how many milliseconds the topic deletes a record for its age, if it does.
+std::optional<std::int64_t> time_kept(const CheckFacts& facts, const std::string& topic) {
+  const std::int64_t retention = number_of_topic(facts, topic, "retention.ms").value_or(-1);
+  if (retention < 0 || !text_of_topic(facts, topic, "cleanup.policy").contains("delete") ||
+      !text_of_topic(facts, topic, "moldau.retention.holds").empty()) {
+    return std::nullopt;
+  }
+  return std::max(retention, number_of_topic(facts, topic, "moldau.retention.min.ms").value_or(-1));
+}
+
+void delays_beyond_retention(const CheckFacts& facts, Findings& found) {
+  for (const GroupFacts& group : facts.groups) {
+    const auto delay = facts.delays.find(group.name);
+    if (delay == facts.delays.end()) continue;
+    std::set<std::string> topics;
+    for (const GroupPosition& position : group.positions) {
+      const auto kept = time_kept(facts, position.partition.topic.value());
+      if (kept && delay->second.count() >= *kept) topics.insert(position.partition.topic.value());
+    }
+    if (topics.empty()) continue;
+    const std::string key = "moldau.share.delay.ms";
+    found.push_back(
+        {.gravity = Gravity::kDanger,
+         .rule = "share-delay-beyond-retention",
+         .where = "group " + group.name,
+         .what = key + "=" + explained_value(key, std::to_string(delay->second.count())) +
+                 " reaches retention.ms of " + some_of({topics.begin(), topics.end()}),
+         .why = "Retention may delete the records before the group gets them.",
+         .fix =
+             "shorten the delay, or keep records for longer than that: moldau config set topic " +
+             *topics.begin() + " retention.ms=TIME"});
+  }
+}
+
 void topics_behind_acls(const CheckFacts& facts, Findings& found) {
   if (facts.cluster.hidden.empty()) return;
   found.push_back({.gravity = Gravity::kNote,
@@ -366,6 +401,7 @@ constexpr TopicRule kTopicRules[] = {partitions_without_leader,
                                      copies_of_topics,
                                      unclean_topics,
                                      endless_topics,
+                                     delays_beyond_retention,
                                      topics_behind_acls,
                                      leaders_astray,
                                      links_in_trouble,
