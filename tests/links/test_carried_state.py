@@ -1,12 +1,18 @@
 """What belongs to topics beside their records: share groups, settings, groups that are hidden."""
 
 import json
+import sys
 
 from harness import expect, guards
-from regions import Region, free_ports
+from regions import ROOT, Region, free_ports
 from test_absence import EAGER
 from test_cut import hold_the_cut, wait_for_committed
 from test_promotion import fill, named, reset
+
+sys.path.append(str(ROOT / "tests/queues"))
+
+from accounts import Accounts
+from workers import SETTINGS
 
 SHARES = {"share.coordinator.state.topic.num.partitions": 1,
           "share.coordinator.state.topic.replication.factor": 1,
@@ -34,6 +40,18 @@ def work(region, *options):
 
 def reasons(remarks):
     return " ".join(each["reason"] for each in remarks)
+
+
+@guards("links", "queue")
+def test_a_queue_keeps_its_order_on_a_mirror(folder):
+    with Region(folder, "eu", 1, SETTINGS) as eu, Region(folder, "us", 1, SETTINGS) as us:
+        accounts = Accounts(eu, "entries")
+        accounts.leave_to("tellers", 50)
+        us.link_from(eu, "entries")
+        us.wait_for_no_lag("eu", "entries")
+        told = us.query("link", "switchover", "eu")
+        expect(told["offsets_carried"] and not told["state_left_out"], told)
+        accounts.take_over(folder, us, "tellers", 50)
 
 
 @guards("links")

@@ -1,13 +1,16 @@
 """Members of share groups in three real clients, and what the tests of queues have in common.
 
-A worker is started with BOOTSTRAP GROUP TOPIC LONG_MS, and leaves when its input ends. The value of
-a record is `NAME VERB,VERB...`: what to do at its first delivery, its second and so on, where the
-last verb repeats. `stall` accepts after LONG_MS, and `renew` does so too but renews the lock
-meanwhile. A worker prints `worker got NAME COUNT` for each delivery, and then `worker VERB NAME
-COUNT` if its acknowledgement was confirmed, or else `worker refused NAME COUNT`.
+A worker is started with BOOTSTRAP GROUP TOPIC LONG_MS [LIMIT], and leaves when its input ends. With
+LIMIT it acquires so many records at a time, in the mode `record_limit`. The value of a record is
+`NAME VERB,VERB...`: what to do at its first delivery, its second and so on, where the last verb
+repeats. `stall` accepts after LONG_MS, and `renew` does so too but renews the lock meanwhile. A
+worker prints `worker got NAME COUNT TIME` for each delivery, and then `worker VERB NAME COUNT TIME`
+if its acknowledgement was confirmed, or else `worker refused NAME COUNT TIME`. TIME is in
+microseconds since 1970.
 """
 
 import contextlib
+import dataclasses
 import re
 import subprocess
 import sys
@@ -32,28 +35,57 @@ SETTINGS = {
 }
 
 
+@dataclasses.dataclass
+class Delivery:
+    name: str
+    count: int
+    micros: int
+    is_confirmed: bool = False  # its acknowledgement
+
+
 class Worker(contextlib.AbstractContextManager):
-    def __init__(self, folder, client, bootstrap, group, topic, prefix=()):
-        self.client = client
-        self.log = folder / f"worker-{client}-{group}.log"
+    def __init__(self, folder, client, bootstrap, group, topic, prefix=(), long_ms=LONG_MS,
+                 limit=None):
+        self.client, self.limit, self.is_killed = client, limit, False
+        number = len(list(folder.glob(f"worker-{client}-{group}-*.log"))) + 1
+        self.log = folder / f"worker-{client}-{group}-{number}.log"
         with self.log.open("wb") as log:
             self.process = subprocess.Popen(
-                [*prefix, *COMMANDS[client], bootstrap, group, topic, str(LONG_MS)],
-                stdin=subprocess.PIPE, stdout=log, stderr=log)
+                [*prefix, *COMMANDS[client], bootstrap, group, topic, str(long_ms),
+                 *([str(limit)] if limit else [])], stdin=subprocess.PIPE, stdout=log, stderr=log)
 
     def __exit__(self, *_):
+        self.kill()
+
+    def kill(self):
+        self.is_killed = True
         self.process.kill()
-        self.process.communicate()
+        self.process.wait()
+        self.process.stdin.close()
 
     def leave(self):
         self.process.communicate(timeout=WAIT_SECONDS_MAX)
         expect(self.process.returncode == 0, f"{self.client}: {self.log.read_text()[-1000:]}")
 
+    def lines(self):
+        expect(self.is_killed or not self.process.poll(),
+               f"{self.client} ended: {self.log.read_text()[-1000:]}")
+        found = re.findall(r"^worker (\w+) (\w+) (\d+) (\d+)\n", self.log.read_text(), re.M)
+        return [(event, name, int(count), int(micros)) for event, name, count, micros in found]
+
     def events(self):
         """(event, name, delivery count) of each whole line."""
-        expect(not self.process.poll(), f"{self.client} ended: {self.log.read_text()[-1000:]}")
-        found = re.findall(r"^worker (\w+) (\w+) (\d+)\n", self.log.read_text(), re.M)
-        return [(event, name, int(count)) for event, name, count in found]
+        return [line[:3] for line in self.lines()]
+
+    def deliveries(self):
+        found, last = [], {}
+        for event, name, count, micros in self.lines():
+            if event == "got":
+                found.append(Delivery(name, count, micros))
+                last[name] = found[-1]
+            else:
+                last[name].is_confirmed = event != "refused"
+        return found
 
     def story(self, name):
         """Such as `got 1, release 1, got 2`."""

@@ -11,6 +11,7 @@ from test_tiered_topics import client, committed
 
 sys.path.append(str(ROOT / "tests/queues"))
 
+from accounts import Accounts
 from workers import SETTINGS, Worker, partitions_of, set_group, wait_until_finished
 
 QUEUES = {**SETTINGS, "share.coordinator.state.topic.num.partitions": 1}
@@ -124,3 +125,13 @@ def test_letters_that_wait_for_the_store_hold_up_no_others(folder):
                       seconds=15)  # less than a download may take
             proxy.heal()
             site.wait("all have one", lambda: set(cold.read(site, "dlq.jobs")) == {0, 1, 2, 3, 9})
+
+
+@guards("queue", "restore")
+def test_a_queue_keeps_its_order_after_a_restore(folder):
+    with Site(folder, "old", 1, QUEUES) as old, Site(folder, "new", 1, QUEUES) as new:
+        accounts = Accounts(old, "entries", "--config", "remote.storage.enable=true")
+        accounts.leave_to("tellers", 50)
+        old.tier("sync")
+        new.restore(old)
+        accounts.take_over(folder, new, "tellers", 50)

@@ -87,3 +87,25 @@ def test_no_rehearsal_begins_on_a_broker_that_would_expose_its_forks(folder):
         us.wait("it refuses", lambda: "upgrade it" in us.run(
             "link", "rehearse", "eu", status=1).stderr)
         expect("__rehearsal" not in us.run("topic", "list").stdout, "it has created a fork")
+
+
+@since(0, 20)
+@before(0, 21)
+@guards("links", "queue")
+def test_a_released_mirror_goes_on_but_takes_over_no_ordered_queue(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us", start=False) as us:
+        start_released(us)
+        eu.create_topic("jobs", 1)
+        eu.write("jobs", ["a"])
+        eu.run("group", "reset", "workers", "--share", "--topic", "jobs", "--to", 0, "--execute")
+        eu.run("config", "set", "group", "workers", "moldau.share.order=key",
+               "share.delivery.count.limit=7")
+        us.link_from(eu, "jobs")
+        us.wait("the setting that it knows has come", lambda: [
+            each["key"] for each in us.query("config", "describe", "group", "workers")
+        ] == ["share.delivery.count.limit"])
+        eu.write("jobs", ["b"])
+        us.wait("the link copies records", lambda: us.values("jobs") == ["a", "b"])
+        us.refuses("moldau.share.order", "link", "switchover", "eu")
+        eu.run("config", "unset", "group", "workers", "moldau.share.order")
+        us.run("link", "switchover", "eu")

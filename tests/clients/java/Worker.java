@@ -2,6 +2,9 @@
 import java.io.IOException;
 import java.io.OutputStream;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -23,7 +26,8 @@ public class Worker {
 
   static void tell(String event, ConsumerRecord<String, String> record) {
     System.out.println("worker " + event + " " + record.value().split(" ")[0] + " "
-        + record.deliveryCount().orElseThrow());
+        + record.deliveryCount().orElseThrow() + " "
+        + ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now()));
   }
 
   // Gives the partitions whose acknowledgements were confirmed.
@@ -75,8 +79,11 @@ public class Worker {
     });
     input.setDaemon(true);
     input.start();
-    Map<String, Object> settings = Map.of("bootstrap.servers", args[0], "group.id", args[1],
-        "client.id", "java", "share.acknowledgement.mode", "explicit");
+    Map<String, Object> settings = new HashMap<>(Map.of("bootstrap.servers", args[0],
+        "group.id", args[1], "client.id", "java", "share.acknowledgement.mode", "explicit"));
+    if (args.length > 4) {
+      settings.putAll(Map.of("share.acquire.mode", "record_limit", "max.poll.records", args[4]));
+    }
     try (var consumer =
         new KafkaShareConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
       consumer.subscribe(List.of(args[2]));

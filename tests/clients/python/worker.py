@@ -1,6 +1,6 @@
 """A librdkafka member of a share group. tests/queues/workers.py says what a worker does and prints.
 
-librdkafka cannot renew a lock.
+librdkafka cannot renew a lock, and has no mode `record_limit`: LIMIT is only what it asks for.
 """
 
 import os
@@ -21,7 +21,8 @@ def verb(record):
 def tell(event, record):
     # In one write: librdkafka logs to the same file.
     name = record.value().decode().split()[0]
-    os.write(1, f"worker {event} {name} {record.delivery_count()}\n".encode())
+    micros = time.time_ns() // 1000
+    os.write(1, f"worker {event} {name} {record.delivery_count()} {micros}\n".encode())
 
 
 def work(consumer, records, long_seconds):
@@ -36,11 +37,12 @@ def work(consumer, records, long_seconds):
         tell(verb(record) if record.partition() in confirmed else "refused", record)
 
 
-def main(bootstrap, group, topic, long_ms):
+def main(bootstrap, group, topic, long_ms, limit=500):
     reading = threading.Thread(target=sys.stdin.read, daemon=True)
     reading.start()
     with ShareConsumer({"bootstrap.servers": bootstrap, "group.id": group, "client.id": "python",
-                        "share.acknowledgement.mode": "explicit"}) as consumer:
+                        "share.acknowledgement.mode": "explicit",
+                        "max.poll.records": limit}) as consumer:
         consumer.subscribe([topic])
         while reading.is_alive():
             try:

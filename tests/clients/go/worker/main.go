@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -22,7 +23,8 @@ func verb(record *kgo.Record) string {
 }
 
 func tell(event string, record *kgo.Record) {
-	fmt.Println("worker", event, strings.Fields(string(record.Value))[0], record.DeliveryCount())
+	fmt.Println("worker", event, strings.Fields(string(record.Value))[0], record.DeliveryCount(),
+		time.Now().UnixMicro())
 }
 
 func work(client *kgo.Client, records []*kgo.Record, long time.Duration) {
@@ -67,9 +69,9 @@ func run() error {
 	if err != nil {
 		return err
 	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(os.Args[1], ",")...),
+	options := []kgo.Opt{kgo.SeedBrokers(strings.Split(os.Args[1], ",")...),
 		kgo.ClientID("go"), kgo.ShareGroup(os.Args[2]), kgo.ConsumeTopics(os.Args[3]),
-		kgo.FetchMaxWait(200*time.Millisecond), kgo.MetadataMinAge(200*time.Millisecond),
+		kgo.FetchMaxWait(200 * time.Millisecond), kgo.MetadataMinAge(200 * time.Millisecond),
 		kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelWarn, nil)),
 		kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) {
 			for _, result := range results {
@@ -77,7 +79,15 @@ func run() error {
 					failed.Store(true)
 				}
 			}
-		}))
+		})}
+	if len(os.Args) > 5 {
+		limit, err := strconv.ParseInt(os.Args[5], 10, 32)
+		if err != nil {
+			return err
+		}
+		options = append(options, kgo.ShareMaxRecords(int32(limit)), kgo.ShareMaxRecordsStrict())
+	}
+	client, err := kgo.NewClient(options...)
 	if err != nil {
 		return err
 	}
