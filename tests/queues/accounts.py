@@ -58,7 +58,7 @@ class Accounts:
     def write_transactions(self):
         """One that is aborted, and one that is committed."""
         producer = confluent_kafka.Producer({"bootstrap.servers": self.cluster.bootstrap,
-                                             "transactional.id": "regretful"})
+                                             "transactional.id": "regretful", "log_level": 3})
         producer.init_transactions(WAIT_SECONDS_MAX)
         producer.begin_transaction()
         for account in range(10):

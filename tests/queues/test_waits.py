@@ -87,7 +87,7 @@ def wait_for_reasons(cluster, **wanted):
     wanted = NONE_WAITS | wanted
     cluster.wait(f"the gauge says {wanted}", lambda: gauge() == wanted)
     cluster.wait(f"group describe says {wanted}",
-                 lambda: partitions_of(cluster, "workers")[0].get("waiting", NONE_WAITS) == wanted)
+                 lambda: (partitions_of(cluster, "workers")[0]["waiting"] or NONE_WAITS) == wanted)
 
 
 def pass_by(cluster, worker, prefix, count):
