@@ -41,6 +41,7 @@ add_test_binary(sim_planted_test TIER sim OPTIMISED
           ${src}/broker/coordinator/commit_gate.cc ${links}/links/term_ends.cc
           ${links}/linker/abort_markers.cc ${links}/linker/cut_failover.cc
           ${links}/linker/group_copier.cc ${links}/linker/loop_links_cut.cc
+          ${src}/platform/config/protection_rules.cc
           ${links}/links/cut_plan.cc ${links}/links/epoch_plan.cc
   DEPS sim)
 target_compile_definitions(sim_planted_test PRIVATE MOLDAU_PLANTED_BUGS)

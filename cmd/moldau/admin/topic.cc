@@ -7,6 +7,7 @@
 #include "client/settings_admin.h"
 #include "cmd/moldau/admin/rack_warnings.h"
 #include "cmd/moldau/admin/topic_fork.h"
+#include "cmd/moldau/admin/topic_protect.h"
 #include "cmd/moldau/admin/topic_trim.h"
 #include "cmd/moldau/check/schema_findings.h"
 #include "cmd/moldau/command.h"
@@ -18,6 +19,7 @@
 #include "cmd/moldau/usage/value_checks.h"
 #include "config/audit_topic.h"
 #include "config/rack_settings.h"
+#include "survey/protection_text.h"
 #include "survey/units.h"
 
 namespace moldau::cmd {
@@ -209,6 +211,7 @@ struct Described {
   client::TopicInfo info;
   std::vector<client::ClientResult<client::OffsetRange>> offsets;  // empty when not asked for
   client::SettingsAdmin::Settings configs;
+  base::Timestamp now;
 };
 
 // Configs that are set on the topic itself.
@@ -220,6 +223,8 @@ void print_described(const Described& topic) {
     if (config.config_source != kTopicSource && !config.read_only) continue;
     std::cout << "  " << config.name << " = " << printable(config.value.value_or("")) << "\n";
   }
+  const std::string kept = survey::protection_text(survey::protection_in(topic.configs), topic.now);
+  if (!kept.empty()) std::cout << "  protected: " << printable(kept) << "\n";
   std::vector<std::string> heads{">PARTITION", ">LEADER", ">EPOCH", "REPLICAS", "ISR"};
   if (!topic.offsets.empty()) heads.insert(heads.end(), {">EARLIEST", ">LATEST"});
   Table table(heads);
@@ -264,13 +269,14 @@ json::object described_document(const Described& topic) {
   return {{"topic", topic.info.name.value()},
           {"id", topic.info.id.to_string()},
           {"configs", std::move(configs)},
+          {"retention", retention_document(survey::protection_in(topic.configs), topic.now)},
           {"partitions", std::move(partitions)}};
 }
 
 rt::Task<client::ClientResult<Described>> describe_one(client::Cluster& cluster,
                                                        client::TopicDescription topic,
                                                        bool with_offsets) {
-  Described described{.info = CO_TRY(std::move(topic.info))};
+  Described described{.info = CO_TRY(std::move(topic.info)), .now = cluster.loop().wall_now()};
   client::SettingsAdmin settings(cluster);
   described.configs =
       CO_TRY(co_await settings.describe_one(client::ConfigResource::kTopic, topic.name.value()));
@@ -393,6 +399,7 @@ void add_topic(CLI::App& app, Action& action) {
   add_topic_alter(*topic, action);
   add_topic_trim(*topic, action);
   add_topic_fork(*topic, action);
+  add_topic_protection(*topic, action);
 
   auto gone = std::make_shared<TopicOptions>();
   command = add_client_command(*topic, "delete", "Delete topics and their records", gone, &remove,

@@ -106,6 +106,7 @@ rt::Task<client::ClientResult<void>> add_topic_settings(client::Cluster& cluster
         facts.set_on_topics.emplace(name, setting.name);
     }
   }
+  facts.now = cluster.loop().wall_now();
   add_unused(ConfigResource::kTopic, topics, facts);
   if (!facts.cluster.hidden.empty()) {
     facts.not_seen.emplace_back("the topics that ACLs hide from you, except for their replicas");

@@ -7,6 +7,7 @@
 
 #include <fmt/core.h>
 
+#include "config/protection.h"
 #include "config/replication_floor.h"
 #include "metadata/metadata_version.h"
 #include "survey/human_text.h"
@@ -221,6 +222,22 @@ void missing_quorum_leader(const CheckFacts& facts, Findings& found) {
   }
 }
 
+// A shorter retention frees no space in these.
+std::string protected_topics_on(const CheckFacts& facts, base::BrokerId broker) {
+  const auto is_here = [broker](const client::PartitionInfo& partition) {
+    return std::ranges::count(partition.replicas, broker) > 0;
+  };
+  std::vector<std::string> names;
+  for (const client::TopicInfo& topic : facts.cluster.topics) {
+    const auto settings = facts.topics.find(topic.name.view());
+    if (settings != facts.topics.end() && std::ranges::any_of(topic.partitions, is_here) &&
+        config::protection_of(settings->second).is_protected()) {
+      names.push_back(topic.name.value());
+    }
+  }
+  return names.empty() ? "" : " These protected topics keep their records: " + some_of(names) + ".";
+}
+
 void health_of_brokers(const CheckFacts& facts, Findings& found) {
   for (const auto& [id, health] : facts.health) {
     const bool only_controller =
@@ -235,6 +252,8 @@ void health_of_brokers(const CheckFacts& facts, Findings& found) {
                        .what = health.sentence(rule.kind),
                        .why = std::string(rule.why),
                        .fix = std::string(rule.fix)});
+      if (rule.kind == broker::HealthKind::kDiskFull)
+        found.back().why += protected_topics_on(facts, id);
     }
   }
 }

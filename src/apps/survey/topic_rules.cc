@@ -7,6 +7,7 @@
 
 #include "metadata/rack_rules.h"
 #include "survey/cluster_rules.h"
+#include "survey/protection_text.h"
 #include "survey/remedies.h"
 #include "survey/settings_rules.h"
 #include "wire/link_commands.h"
@@ -266,6 +267,25 @@ void endless_topics(const CheckFacts& facts, Findings& found) {
       deleting_fix(kLossAfterWeek, inherited_setting_fix(facts, kWeekOfRetention, unlimited)));
 }
 
+void protected_topics(const CheckFacts& facts, Findings& found) {
+  std::map<std::string, std::vector<std::string>> by_protection;
+  for (const auto& [name, settings] : facts.topics) {
+    const config::Protection protection = config::protection_of(settings);
+    if (!protection.is_protected()) continue;
+    by_protection[protection_text(protection, facts.now)].push_back(name);
+  }
+  for (const auto& [text, names] : by_protection) {
+    found.push_back(
+        {.gravity = Gravity::kNote,
+         .rule = "retention-held",
+         .where = some_of(names),
+         .what = counted(names.size(), "topic is", "topics are") + " protected: " + text,
+         .why = "No request or setting removes a protected record, even if the disk fills.",
+         .fix = "plan disks for these records. `moldau topic hold TOPIC NAME --release` releases "
+                "a hold that has served its purpose"});
+  }
+}
+
 void topics_behind_acls(const CheckFacts& facts, Findings& found) {
   if (facts.cluster.hidden.empty()) return;
   found.push_back({.gravity = Gravity::kNote,
@@ -366,6 +386,7 @@ constexpr TopicRule kTopicRules[] = {partitions_without_leader,
                                      copies_of_topics,
                                      unclean_topics,
                                      endless_topics,
+                                     protected_topics,
                                      topics_behind_acls,
                                      leaders_astray,
                                      links_in_trouble,

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "config/guards.h"
+#include "config/protection_rules.h"
 #include "config/providers.h"
 #include "config/rack_settings.h"
 #include "config/stored_checks.h"
@@ -212,7 +213,7 @@ std::shared_ptr<const config::TopicConfig> MetadataPublisher::topic_config(
              "`moldau config set topic`, since Kafka and older releases would apply it",
              topic.name);
   }
-  auto config = std::make_shared<const config::TopicConfig>(std::move(resolved));
+  auto config = std::make_shared<const config::TopicConfig>(config::protect(std::move(resolved)));
   overrides_.emplace(topic.id, config);
   if (values.contains(config->unreadable_key)) {
     LOG_ERROR(

@@ -10,6 +10,7 @@
 #include "apis/may.h"
 #include "apis/security/residency_gate.h"
 #include "config/link_filling.h"
+#include "config/protection.h"
 #include "controller/topic_name.h"
 #include "fork/fork_stagings.h"
 #include "fork/staged_logs.h"
@@ -122,6 +123,8 @@ rt::Task<wire::PlanForkResponse> plan_fork(ApiContext* shard, RequestContext con
   if (topic == nullptr) co_return response;
   for (const auto& [name, value] :
        image->configs(metadata::ResourceType::kTopic, request.topic.view())) {
+    // A fork is a working copy, which its maker must be able to delete.
+    if (config::is_protection_key(name)) continue;
     response.configs.push_back({.name = name, .value = value});
   }
   co_return response;

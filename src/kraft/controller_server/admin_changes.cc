@@ -1,5 +1,6 @@
 #include "controller_server/admin_changes.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -7,6 +8,7 @@
 #include "base/trace.h"
 #include "config/era.h"
 #include "config/lineage_settings.h"
+#include "config/protection.h"
 #include "config/residency.h"
 #include "metadata/deletion_debts.h"
 #include "metadata/letter_authors.h"
@@ -84,6 +86,23 @@ std::string loosened_rule(const wire::ConfigRecord& record, const metadata::Imag
   const std::string rule = of_topic ? "the residency rule " + was.list() + " of " + owner_of(record)
                                     : "the default residency rule " + was.list();
   return now.restricts() ? "widened " + rule + " to " + now.list() : "lifted " + rule;
+}
+
+// The entry of the setting shows only the beginning of a long list, and not what has left it.
+void add_changed_holds(const wire::ConfigRecord& record, const metadata::Image& before,
+                       AdminChanges& changes) {
+  const auto type = static_cast<ConfigType>(record.resource_type);
+  if (type != ConfigType::kTopic || record.name != config::kHoldsKey) return;
+  const auto was = config::protection_of(before.configs(type, record.resource_name)).holds;
+  const auto now = config::split_list(record.value.value_or(""));
+  for (const std::string& hold : was) {
+    if (std::ranges::count(now, hold) == 0)
+      changes.add("released the hold " + hold + " of " + owner_of(record));
+  }
+  for (const std::string& hold : now) {
+    if (std::ranges::count(was, hold) == 0)
+      changes.add("placed the hold " + hold + " on " + owner_of(record));
+  }
 }
 
 // Records about the same thing follow each other, and make one change.
@@ -235,7 +254,9 @@ AdminChanges changes_of(std::span<const metadata::Record> records, const metadat
   AdminChanges loosened;
   for (const metadata::Record& record : records) {
     const auto* setting = std::get_if<wire::ConfigRecord>(&record.record);
-    std::string change = setting == nullptr ? "" : loosened_rule(*setting, before);
+    if (setting == nullptr) continue;
+    add_changed_holds(*setting, before, loosened);
+    std::string change = loosened_rule(*setting, before);
     if (!change.empty()) loosened.add(std::move(change));
   }
   ChangeReader reader(before, after, links, std::move(loosened));

@@ -65,6 +65,16 @@ enum class PlantedBug : std::uint8_t {
   kCopyChangesStore,    // a cluster on a copy of the disks writes and deletes as its original does
   kLaterProducersKept,  // a log knows epochs of producers that its coordinators will give out again
   kErasedKeyStays,      // the store is not written anew once the topic is compacted no more
+  // Of protected topics.
+  kHeldRecordsExpire,      // retention.ms counts in spite of a hold or a minimum
+  kProtectedTopicDeleted,  // DeleteTopics is not refused
+  kProtectedTopicTrimmed,  // nor is DeleteRecords
+  kProtectedTierEnded,     // nor is the end of tiering
+  kHoldDroppedUnasked,     // a hold can be deleted like any setting
+  kLockedMinimumLowered,   // a lock does not guard its minimum
+  kLockRemoved,            // a lock can be deleted like any setting
+  kLockEndsWithoutNotice,  // a lock takes any end
+  kLockTrustsProducers,    // a locked topic takes any timestamp
   // Of a cluster.
   kLaggardsIgnored,    // a leader commits without a follower that the controller still counts
   kNoEligibleLeaders,  // the controller forgets who was in sync when the ISR became too small

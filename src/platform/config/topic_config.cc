@@ -10,6 +10,7 @@
 #include "config/internal/known_values.h"
 #include "config/layers.h"
 #include "config/link_history.h"
+#include "config/protection_rules.h"
 #include "config/residency.h"
 #include "config/table.h"
 #include "config/tier_settings.h"
@@ -232,6 +233,7 @@ std::expected<void, std::string> check_topic(const Layers& broker, const Values&
   std::erase_if(of_users, [](const auto& setting) { return is_link_key(setting.first); });
   if (auto valid = internal::check_values(Scope::kTopic, "topic", of_users); !valid) return valid;
   if (auto valid = Residency::of_topic(overrides).check(); !valid) return valid;
+  if (auto valid = check_protection_values(overrides); !valid) return valid;
   const TopicConfig topic = resolve_topic(broker, overrides);
   if (topic.min_compaction_lag > topic.max_compaction_lag) {
     return std::unexpected("conflict topic config setting min.compaction.lag.ms (" +

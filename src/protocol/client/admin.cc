@@ -69,9 +69,11 @@ ClientResult<base::Offset> start_of(
     const wire::DeleteRecordsResponse::DeleteRecordsPartitionResult& said) {
   if (said.error_code == wire::ErrorCode::kNone) return said.low_watermark;
   if (said.error_code == wire::ErrorCode::kPolicyViolation) {
-    return fail(said.error_code, id.to_string() +
-                                     ": the topic is compacted, and only that; records can be "
-                                     "deleted when its cleanup.policy is compact,delete");
+    return fail(said.error_code,
+                id.to_string() +
+                    ": the topic is protected, or is compacted and only that (see `moldau topic "
+                    "describe`); records can be deleted when it has no hold and no minimum, and "
+                    "its cleanup.policy is delete or compact,delete");
   }
   return std::unexpected(refusal(id.to_string(), said.error_code));
 }

@@ -18,7 +18,6 @@
 namespace moldau::client {
 namespace {
 
-constexpr std::int8_t kSetOperation = 0;
 constexpr std::int8_t kDeleteOperation = 1;
 // A broker describes so many configs a request that more topics at a time could be refused.
 constexpr std::size_t kResourcesAtATime = 1000;
@@ -135,7 +134,7 @@ rt::Task<ClientResult<void>> SettingsAdmin::change(ConfigResource kind, std::str
   request.resources.push_back(
       {.resource_type = static_cast<std::int8_t>(kind), .resource_name = name});
   for (SettingChange& change : changes) {
-    const std::int8_t operation = change.value ? kSetOperation : kDeleteOperation;
+    const std::int8_t operation = change.value ? std::to_underlying(change.edit) : kDeleteOperation;
     request.resources[0].configs.push_back({.name = std::move(change.name),
                                             .config_operation = operation,
                                             .value = std::move(change.value),

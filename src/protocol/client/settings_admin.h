@@ -5,6 +5,7 @@
 // Source: KIP-226, KIP-339, KIP-546, KIP-1142.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -20,9 +21,13 @@
 namespace moldau::client {
 
 struct SettingChange {
+  // The numbers are those of IncrementalAlterConfigs (frozen).
+  enum class Edit : std::int8_t { kReplace = 0, kAppend = 2, kSubtract = 3 };
+
   std::string name;
   std::optional<std::string> value;  // nothing: what holds without it
   wire::UnknownTags tags{};
+  Edit edit = Edit::kReplace;  // what the value does to a list
 };
 
 struct SettingsDescription {

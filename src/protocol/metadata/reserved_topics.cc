@@ -3,6 +3,9 @@
 #include <string>
 #include <utility>
 
+#include "base/assert.h"
+#include "config/protection_rules.h"
+
 namespace moldau::metadata {
 namespace {
 
@@ -36,6 +39,21 @@ std::optional<TopicError> check_use(const ReservedTopic& topic, const TopicUse& 
       return check(topic.end_of_tiering, wire::ErrorCode::kInvalidConfig);
   }
   std::unreachable();
+}
+
+std::optional<TopicError> check_removal(const Image& image, std::string_view name,
+                                        const TopicUse& use) {
+  ASSERT(use.kind == TopicUse::Kind::kDelete || use.kind == TopicUse::Kind::kTrim);
+  if (auto error = check_reserved(image, name, use)) return error;
+  using Kind = config::ProtectedRequest::Kind;
+  const ConfigValues& settings = image.configs(ResourceType::kTopic, name);
+  auto refusal = config::check_protection(
+      {.kind = use.kind == TopicUse::Kind::kDelete ? Kind::kDelete : Kind::kTrim,
+       .topic = name,
+       .before = settings,
+       .after = settings});
+  if (!refusal) return std::nullopt;
+  return TopicError{wire::ErrorCode::kPolicyViolation, std::move(*refusal)};
 }
 
 config::TopicConfig within_bounds(const ReservedTopic& topic, const ConfigValues& stored,

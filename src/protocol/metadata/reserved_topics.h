@@ -130,6 +130,10 @@ struct TopicUse {
   return topic == nullptr ? std::nullopt : check_use(*topic, use);
 }
 
+// Returns an error if the topic is reserved or protected, and so cannot be deleted or trimmed.
+[[nodiscard]] std::optional<TopicError> check_removal(const Image& image, std::string_view name,
+                                                      const TopicUse& use);
+
 // Returns the settings that a broker applies to a reserved topic: `resolved`, corrected to the
 // topic's limits. `stored` holds the settings that are set on the topic itself.
 [[nodiscard]] config::TopicConfig within_bounds(const ReservedTopic& topic,

@@ -7,6 +7,7 @@
 #include "config/table.h"
 #include "rt/work.h"
 #include "survey/check_facts.h"
+#include "survey/protection_text.h"
 #include "survey/units.h"
 #include "web/internal/ask.h"
 #include "web/internal/views.h"
@@ -274,7 +275,9 @@ rt::Task<Reply> view_topic_settings(Call* call) {
         {"meaning", setting.documentation.value_or("")}});
   }
   call->pause = 2 * kShortestPause;
-  co_return json::object{{"items", std::move(items)}};
+  const std::string protection =
+      survey::protection_text(survey::protection_in(settings), call->loop().wall_now());
+  co_return json::object{{"items", std::move(items)}, {"protection", protection}};
 }
 
 }  // namespace moldau::web

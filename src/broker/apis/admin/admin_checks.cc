@@ -4,6 +4,7 @@
 #include <map>
 
 #include "apis/append.h"
+#include "config/protection.h"
 
 namespace moldau::broker {
 namespace {
@@ -38,6 +39,32 @@ void deny(wire::DeleteTopicsResponse& refused, std::optional<base::TopicName> na
   entry.error_code = error;
 }
 
+constexpr std::string_view kProtectionDenied =
+    "Cluster authorization failed: a change of moldau.retention.* also needs Alter on the cluster.";
+
+// A tool may send back what it has read, which changes nothing.
+template <class Setting>
+bool changes_protection(const config::Values& stored, const Setting& setting) {
+  if (!config::is_protection_key(setting.name)) return false;
+  const auto now = stored.find(setting.name);
+  if constexpr (requires { setting.config_operation; }) {
+    constexpr std::int8_t kSet = 0;
+    constexpr std::int8_t kDelete = 1;
+    if (setting.config_operation == kDelete) return now != stored.end();
+    if (setting.config_operation != kSet) return true;
+  }
+  return now == stored.end() || now->second != setting.value;
+}
+
+// Who may only configure a topic could otherwise release its holds, or fill the disks for years.
+bool may_set_protection(const AdminCaller& caller, const config::Values& stored,
+                        const auto& settings) {
+  const auto changes = [&](const auto& setting) { return changes_protection(stored, setting); };
+  return std::ranges::none_of(settings, changes) ||
+         caller.rights->authorize(*caller.context, Operation::kAlter, Type::kCluster,
+                                  kClusterResource);
+}
+
 // The text is Kafka's.
 void hide_colliding_topic(const ApiContext& shard, const RequestContext& context,
                           std::string& text) {
@@ -54,16 +81,17 @@ void hide_colliding_topic(const ApiContext& shard, const RequestContext& context
 wire::CreateTopicsResponse take_refused(const AdminCaller& caller,
                                         wire::CreateTopicsRequest& request) {
   wire::CreateTopicsResponse refused;
-  if (caller.may_all(Operation::kCreate)) return refused;
+  const bool creates_all = caller.may_all(Operation::kCreate);
   const Names names = names_of(request);
   std::erase_if(request.topics, [&](const auto& topic) {
-    if (!names.once(topic.name) || caller.may(Operation::kCreate, topic.name)) {
-      return false;
-    }
+    if (!names.once(topic.name)) return false;
+    const bool creates = creates_all || caller.may(Operation::kCreate, topic.name);
+    if (creates && may_set_protection(caller, {}, topic.configs)) return false;
     auto& entry = refused.topics.emplace_back();
     entry.name = topic.name;
-    entry.error_code = ErrorCode::kTopicAuthorizationFailed;
-    entry.error_message = std::string(kDenied);
+    entry.error_code =
+        creates ? ErrorCode::kClusterAuthorizationFailed : ErrorCode::kTopicAuthorizationFailed;
+    entry.error_message = std::string(creates ? kProtectionDenied : kDenied);
     return true;
   });
   return refused;
@@ -172,7 +200,7 @@ Response take_refused_changes(const AdminCaller& caller, AlterRequest& request) 
     Type type = Type::kCluster;
     std::string_view name = kClusterResource;
     ErrorCode error = ErrorCode::kClusterAuthorizationFailed;
-    const char* message = "Cluster authorization failed.";
+    std::string_view message = "Cluster authorization failed.";
     const auto kind = static_cast<metadata::ResourceType>(resource.resource_type);
     if (kind == metadata::ResourceType::kTopic) {
       type = Type::kTopic;
@@ -189,11 +217,17 @@ Response take_refused_changes(const AdminCaller& caller, AlterRequest& request) 
       return false;
     }
     if (count.at({resource.resource_type, resource.resource_name}) > 1) return false;
-    if (caller.rights->authorize(*caller.context, Operation::kAlterConfigs, type, name))
-      return false;
+    if (caller.rights->authorize(*caller.context, Operation::kAlterConfigs, type, name)) {
+      if (type != Type::kTopic ||
+          may_set_protection(caller, caller.image->configs(kind, name), resource.configs)) {
+        return false;
+      }
+      error = ErrorCode::kClusterAuthorizationFailed;
+      message = kProtectionDenied;
+    }
     auto& entry = refused.responses.emplace_back();
     entry.error_code = error;
-    entry.error_message = message;
+    entry.error_message = std::string(message);
     entry.resource_type = resource.resource_type;
     entry.resource_name = resource.resource_name;
     return true;

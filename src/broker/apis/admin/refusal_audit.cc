@@ -5,14 +5,17 @@
 namespace moldau::broker {
 namespace {
 
-// Limits and invalid values have the same error codes. Each refusal by residency names its key.
+// Limits and invalid values have the same error codes. Each refusal by residency or by a topic's
+// protection names its key.
 void audit_result(AuditLog& audit, const RequestContext& context, std::string_view operation,
                   std::string_view topic, const auto& result) {
   using enum wire::ErrorCode;
   const bool by_rule = result.error_code == kPolicyViolation || result.error_code == kInvalidConfig;
   if (!by_rule && result.error_code != kInvalidReplicationFactor) return;
   const std::string why = result.error_message.value_or("");
-  if (why.contains(config::kResidencyKey) || (by_rule && topic == kAuditTopic)) {
+  const bool by_protection =
+      result.error_code == kPolicyViolation && why.contains("moldau.retention.");
+  if (by_protection || why.contains(config::kResidencyKey) || (by_rule && topic == kAuditTopic)) {
     audit.denial(context, operation, "topic:" + std::string(topic), why);
   }
 }

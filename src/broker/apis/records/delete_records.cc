@@ -57,7 +57,11 @@ rt::Task<Deletion> delete_here(ApiContext& shard, base::TopicIdPartition id, bas
   if (!ready) co_return Deletion{.answer = deleted_none(id.partition, ready.error())};
   Partition& partition = **ready;
   const Partition::Use use(partition);
-  if (partition.config().cleanup_compact && !partition.config().cleanup_delete) {
+  // A hold may have come while the partition was loaded, or to this loop before the connection's.
+  const ImagePtr image = shard.image();
+  if ((partition.config().cleanup_compact && !partition.config().cleanup_delete) ||
+      metadata::check_removal(*image, partition.topic().view(),
+                              {metadata::TopicUse::Kind::kTrim})) {
     co_return Deletion{.answer = deleted_none(id.partition, wire::ErrorCode::kPolicyViolation)};
   }
   if (offset == kToHighWatermark) offset = partition.replica()->high_watermark();
@@ -107,17 +111,17 @@ rt::Task<wire::DeleteRecordsResponse> handle_delete_records(ApiContext& shard,
     answered.name = name;
     const bool allowed = may(shard, context, Operation::kDelete, name);
     const FoundTopic found = find_topic(*image, name, {}, false);
-    const auto reserved =
-        metadata::check_reserved(*image, name.view(), {metadata::TopicUse::Kind::kTrim});
+    const auto refusal =
+        metadata::check_removal(*image, name.view(), {metadata::TopicUse::Kind::kTrim});
     for (const auto& [index, offset] : partitions) {
       const auto located = locate(shard, found.topic, found.error, index);
       wire::ErrorCode error = located ? wire::ErrorCode::kNone : located.error();
       if (!allowed) {
         error = wire::ErrorCode::kTopicAuthorizationFailed;
-      } else if (reserved && error != wire::ErrorCode::kUnknownTopicOrPartition) {
-        error = reserved->code;
-        if (name.view() == kAuditTopic) {
-          shard.audit().topic_refusal(context, "delete", kAuditTopic, reserved->message);
+      } else if (refusal && error != wire::ErrorCode::kUnknownTopicOrPartition) {
+        error = refusal->code;
+        if (name.view() == kAuditTopic || error == wire::ErrorCode::kPolicyViolation) {
+          shard.audit().topic_refusal(context, "delete", name.view(), refusal->message);
         }
       }
       answered.partitions.push_back(deleted_none(index, error));

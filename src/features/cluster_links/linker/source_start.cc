@@ -272,6 +272,7 @@ rt::Task<> follow_purges(PullContext* context, const Pulls* pulls, rt::StopToken
     if (!mirrors_repartition(pull) || pull->target.is_archive || pull->proving) return false;
     const broker::Partition* partition = pull->writable();
     return partition != nullptr && !partition->config().cleanup_compact &&
+           !partition->config().protection.is_protected() &&
            partition->log()->log_start_offset() < pull->source_start;
   };
   while (co_await rt::sleep_for(*context->loop, kPurgeLook, token)) {

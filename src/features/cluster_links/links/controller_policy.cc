@@ -8,6 +8,7 @@
 
 #include "config/lineage_settings.h"
 #include "config/link_history.h"
+#include "config/protection_rules.h"
 #include "config/term_epochs.h"
 #include "config/topic_config.h"
 #include "link_state/linked_topic.h"
@@ -178,8 +179,9 @@ void note_shorter_retention(const metadata::Image& image, const config::Layers& 
     if (!promotion || promotion->command != std::to_underlying(wire::LinkCommand::kFailover))
       continue;
     const config::Values& own = topic.settings();
-    if (keeps_less_than(config::resolve_topic(next, of_topic ? settings_after(own, change) : own),
-                        config::resolve_topic(before, own))) {
+    const config::Values after = of_topic ? settings_after(own, change) : own;
+    if (keeps_less_than(config::protect(config::resolve_topic(next, after)),
+                        config::protect(config::resolve_topic(before, own)))) {
       keys.push_back(stored_key(kOfTopic, topic.name(), texts::kLogStartsKey));
     }
   }

@@ -4,11 +4,13 @@
 
 #include "base/assert.h"
 #include "base/planted.h"
+#include "config/protection.h"
 #include "config/rack_settings.h"
 #include "links/epoch_plan.h"
 #include "links/former_table.h"
 #include "links/merge_history.h"
 #include "links/plan.h"
+#include "links/protection_plan.h"
 #include "links/settings_plan.h"
 #include "links/stops.h"
 #include "links/stored_cut.h"
@@ -103,8 +105,11 @@ std::optional<Change> lower_boundary(const LocalTopic& topic,
   TopicState next = topic.stored();
   auto& saving = std::get<Saving>(next.phase);
   Offsets& boundary = saving.boundary;
+  // The source may have compacted away what a protected table still has, so all of that is saved.
+  const Offsets shown =
+      config::protection_of(topic.settings()).is_protected() ? Offsets() : saving.shown;
   for (const std::size_t i : with_tail) {
-    if (i < boundary.size()) boundary[i] = std::min(boundary[i], offset_at(saving.shown, i));
+    if (i < boundary.size()) boundary[i] = std::min(boundary[i], offset_at(shown, i));
   }
   if (next.phase == topic.stored().phase) return std::nullopt;
   return topic.change_to(next);
@@ -122,6 +127,10 @@ std::optional<std::vector<Change>> await_side_topic(const Situation& situation,
       !unreadable_problem(*side).empty()) {
     return std::vector{pass_over_name(topic)};
   }
+  // A hold may have come since the side topic was created.
+  Change raised = side->change();
+  raise_protection(raised, side->settings(), topic.settings());
+  if (!raised.settings.empty()) return std::vector{std::move(raised)};
   if (!config::is_copying(side->state())) return std::nullopt;
   for (const std::size_t i : with_tail) {
     const PartitionReport* saved = situation.reports->of(*side, i);
@@ -261,6 +270,7 @@ Change create_side_topic(const LocalTopic& topic, const Offsets& boundary) {
   set(change, "cleanup.policy", "delete");
   set(change, "retention.ms", "-1");
   set(change, "retention.bytes", "-1");
+  inherit_protection(change, topic.settings());
   write_first_state(change, {.phase = Mirror{.from = boundary},
                              .link = std::string(kOwnCluster),
                              .source = topic.id(),

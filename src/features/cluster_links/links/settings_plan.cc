@@ -6,8 +6,10 @@
 #include <utility>
 
 #include "base/number_text.h"
+#include "config/protection_rules.h"
 #include "config/rack_settings.h"
 #include "config/table.h"
+#include "links/protection_plan.h"
 #include "links/residency_plan.h"
 #include "wire/link_commands.h"
 
@@ -58,6 +60,8 @@ bool is_mirrored_key(std::string_view key) {
   const config::Key* known = config::find_key(config::Scope::kTopic, key);
   return known != nullptr && known->honoured() && !lists_setting(kNeverMirrored, key) &&
          !config::is_link_key(key) && !key.starts_with("moldau.fork.") &&
+         // A mirror follows these only upwards.
+         !config::is_protection_key(key) &&
          // Each cluster has its own racks.
          !config::is_rack_key(key) &&
          // Each cluster has its own store, or none.
@@ -65,6 +69,12 @@ bool is_mirrored_key(std::string_view key) {
          // They ask the cluster's own registry. One without the schemas would refuse every record
          // after a failover.
          !key.starts_with("moldau.schema.") && key != config::kResidencyKey;
+}
+
+// The controller would refuse the whole step, even a failover, that takes such a setting away.
+bool is_needed_by_lock(const config::Values& settings, std::string_view key) {
+  return (key == config::kTimestampTypeKey || key == config::kBackdatingKey) &&
+         config::protection_of(settings).lock_end.has_value();
 }
 
 SettingNames own_settings_of(const LinkSpec& link) {
@@ -191,7 +201,8 @@ std::vector<Change> independent_parts(const Change& whole) {
   for (const auto& setting : whole.settings) {
     std::string_view name = setting.name;
     if (lists_setting(kCleanupSettings, name)) name = kCleanupSettings.front();
-    const auto [part, is_new] = named.try_emplace(is_mirrored_key(name) ? name : "~last", whole);
+    const auto [part, is_new] = named.try_emplace(
+        is_mirrored_key(name) || config::is_protection_key(name) ? name : "~last", whole);
     if (is_new) part->second.settings.clear();
     part->second.settings.push_back(setting);
   }
@@ -203,7 +214,8 @@ std::vector<Change> independent_parts(const Change& whole) {
 }  // namespace
 
 bool is_mirrored_setting(std::string_view key, std::string_view value, bool is_default) {
-  if (!is_mirrored_key(key) && key != kMinInSync) return false;
+  const bool protects = key == config::kHoldsKey || key == config::kMinRetentionKey;
+  if (!is_mirrored_key(key) && key != kMinInSync && !protects) return false;
   if (is_default && !lists_setting(kAlwaysMirrored, key)) return false;
   // An older Kafka takes values that this version refuses.
   return config::parse_value(*config::find_key(config::Scope::kTopic, key), value).has_value();
@@ -220,6 +232,7 @@ void take_settings(Change& change, TopicState& next, const Situation& situation,
     return mirror == nullptr || !has_to_keep(situation, *mirror, source, key);
   });
   const auto follows = [&](std::string_view key) {
+    if (is_needed_by_lock(stored, key)) return false;
     return key != kMinInSync && !lists_setting(own, key) && !lists_setting(kept, key);
   };
 
@@ -237,6 +250,8 @@ void take_settings(Change& change, TopicState& next, const Situation& situation,
   }
 
   std::erase_if(wanted, [&](const auto& one) { return !follows(one.first); });
+  raise_protection(change, stored, wanted);
+  std::erase_if(wanted, [](const auto& one) { return config::is_protection_key(one.first); });
   for (const auto& [key, value] : wanted) {
     const auto now = stored.find(key);
     if (now != stored.end() && now->second == value) continue;
@@ -266,7 +281,7 @@ void drop_copied_defaults(Change& change, TopicState& next, const Situation& sit
   std::vector<std::string> entries;
   for (const auto& [key, value] : mirror.settings()) {
     const auto origin = origin_of_default(next, key, value);
-    if (!origin) continue;
+    if (!origin || is_needed_by_lock(mirror.settings(), key)) continue;
     const std::string own = setting_in(situation.defaults, key);
     // A cluster that was set up again under its old id has not written this topic.
     const bool returns = origin == situation.cluster_id && next.mirror.since;
@@ -284,8 +299,8 @@ void drop_copied_defaults(Change& change, TopicState& next, const Situation& sit
 
 bool has_own_retention(const LinkSpec& link, const LocalTopic& mirror) {
   const MirrorState& state = mirror.stored().mirror;
-  return state.kept_at > 0 || lists_expiry_setting(state.kept_settings) ||
-         lists_expiry_setting(own_settings_of(link));
+  return config::protection_of(mirror.settings()).is_protected() || state.kept_at > 0 ||
+         lists_expiry_setting(state.kept_settings) || lists_expiry_setting(own_settings_of(link));
 }
 
 void keep_settings(Change& change, TopicState& next, const Situation& situation,

@@ -10,6 +10,7 @@
 #include "backup/tiered.h"
 #include "base/result.h"
 #include "config/link_settings.h"
+#include "config/protection_rules.h"
 #include "config/topic_config.h"
 #include "metadata/era_of.h"
 #include "rt/call.h"
@@ -197,6 +198,12 @@ config::Values OlderRules::needed_by(const config::Values& settings, const Topic
   const config::Values here = settings_in_force(layers, settings);
   config::Values needed = settings_that_keep(here, settings_in_force(layers, backed_up));
   needed.merge(settings_that_keep(here, settings_in_force(layers, written)));
+  config::Values raised = settings;
+  for (const config::Values* other : {&backed_up, &written}) {
+    for (const auto& [key, value] : config::missing_protection(raised, *other)) {
+      needed[key] = raised[key] = value;
+    }
+  }
   return needed;
 }
 
@@ -220,7 +227,8 @@ OlderRules::Steps OlderRules::steps_for(const Topic& topic) const {
   const config::Values& own = image->configs(metadata::ResourceType::kTopic, found->name.view());
   const config::Values needed = needed_by(own, topic);
   if (needed.empty()) return steps;
-  const config::Values here = settings_in_force(layers, own);
+  config::Values here = settings_in_force(layers, own);
+  here.insert(own.begin(), own.end());
   const config::Values inherited = inherited_.settings_of(topic.id);
   const bool older =
       parted && std::ranges::any_of(needed, [&](const auto& setting) {

@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "config/link_history.h"
 #include "config/link_settings.h"
+#include "config/protection.h"
 #include "config/rack_settings.h"
 #include "config/residency.h"
 #include "config/restored_merge.h"
@@ -129,6 +130,16 @@ void plan_producers(TopicPlan& plan, const OldTopic& old) {
   plan.settings[std::string(config::kRestoredProducersKey)] = from.empty() ? "0" : from;
 }
 
+// Otherwise nobody could delete the topics of a drill.
+void drop_lock(TopicPlan& plan, const OldTopic& old) {
+  plan.settings.erase(std::string(config::kRetentionLockKey));
+  const config::Protection had = config::protection_of(old.settings);
+  if (!had.lock_end) return;
+  plan.changes.push_back(
+      fmt::format("it keeps {}, but not its lock: run `moldau topic lock {} --for {}ms` to lock it",
+                  config::kMinRetentionKey, old.name.view(), had.minimum.count()));
+}
+
 // The new cluster's defaults must not delete or refuse what the old one's have kept.
 void plan_defaults(TopicPlan& plan, const OldTopic& old, const NewCluster& cluster) {
   const config::Values wanted = old.in_force.value_or(
@@ -226,6 +237,7 @@ std::expected<TopicPlan, std::string> plan_topic(const OldTopic& old, const NewC
     plan.settings[std::string(links::kForkEpochKey)] =
         std::to_string(std::int64_t{old.highest_epoch.value()} + 1);
   }
+  drop_lock(plan, old);
   plan_links(plan, old);
   plan_defaults(plan, old, cluster);
   TRY(plan_replicas(plan, old, cluster));

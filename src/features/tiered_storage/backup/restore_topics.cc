@@ -19,6 +19,7 @@
 #include "base/number_text.h"
 #include "base/result.h"
 #include "config/link_settings.h"
+#include "config/protection_rules.h"
 #include "config/topic_config.h"
 #include "controller/controller.h"
 #include "link_state/linked_topic.h"
@@ -263,8 +264,8 @@ rt::Task<> TopicRestore::adopt_nth(std::size_t index) {
   std::string& epoch = topic->plan.settings[std::string(links::kForkEpochKey)];
   epoch = std::to_string(std::max(base::parse_integer(epoch).value_or(0),
                                   std::int64_t{manifest->highest_epoch().value()} + 1));
-  const config::TopicConfig settings =
-      config::resolve_topic(job_->node()->publisher().layers(), topic->plan.settings);
+  const config::TopicConfig settings = config::protect(
+      config::resolve_topic(job_->node()->publisher().layers(), topic->plan.settings));
   if (!settings.cleanup_delete || settings.retention_time.count() < 0) co_return;
   const tiering::Archive archive = job_->archive(prefix);
   const base::Offset start = co_await start_after_expiry(

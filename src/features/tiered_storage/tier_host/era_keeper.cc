@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "config/link_settings.h"
+#include "config/protection.h"
 #include "metadata/era_of.h"
 #include "objects/stores.h"
 #include "rt/sleep.h"
@@ -68,6 +69,7 @@ bool retention_differs(const metadata::Image& before, const metadata::Image& aft
          {"retention.ms", "retention.bytes", "cleanup.policy", "remote.storage.enable"}) {
       if (config::text_at(old, key) != config::text_at(*values, key)) return true;
     }
+    if (config::protection_of(old) != config::protection_of(*values)) return true;
   }
   return false;
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "config/protection.h"
 #include "config/residency.h"
 #include "record/control.h"
 #include "rt/scope.h"
@@ -174,6 +175,7 @@ rt::Task<Result<bool>> has_last_batch_of(storage::Log* log, const Orphan* orphan
 void use_rescue_settings(tier::Manifest& manifest) {
   std::erase_if(manifest.settings, [](const auto& setting) {
     return setting.first != config::kResidencyKey && setting.first != "max.message.bytes" &&
+           setting.first != config::kHoldsKey && setting.first != config::kMinRetentionKey &&
            !setting.first.starts_with(config::kSourceRulePrefix);
   });
   manifest.settings.emplace_back("cleanup.policy", "delete");

@@ -651,6 +651,8 @@ rt::Task<TieredLog::Done> TieredLog::expire(Visit* visit) {
       const tier::Page page = CO_TRY(co_await visit->store().read_page(next.pages.front()));
       expiry.drop_from_page(next, page);
     }
+    // The visit has the settings from its beginning, and a hold may have come since.
+    if (log_->options().protected_age > config.protection.protected_age()) co_return Done();
     expiry.finish(next);
     visit->more = visit->more || expiry.needs_page(next);
     CO_TRY(co_await commit(visit, std::move(next)));

@@ -6,6 +6,7 @@
 
 #include "config/letter_keys.h"
 #include "config/link_settings.h"
+#include "config/protection.h"
 #include "config/providers.h"
 #include "config/rack_settings.h"
 #include "config/stored_checks.h"
@@ -221,7 +222,7 @@ ApiError check_default_rule(const View& view, const ConfigValues& next,
 }
 
 ApiError check_change(const View& view, const Context& context, const ConfigResource& resource,
-                      const Changed& changed) {
+                      const Changed& changed, bool releases_holds) {
   const ConfigValues& before = view.image().configs(resource.type, resource.name);
   if (auto error = check_guarded(view, resource, changed); error.failed()) return error;
   if (resource.type == ResourceType::kBroker && !context.forwarded &&
@@ -252,13 +253,16 @@ ApiError check_change(const View& view, const Context& context, const ConfigReso
   if (resource.type == ResourceType::kBroker) return check_default_rule(view, next, before);
   if (resource.type != ResourceType::kTopic) return {};
   const std::size_t partitions = view.image().topic(resource.name)->partitions.size();
-  return check_topic_rules(view, {.image = view.image(),
-                                  .layers = view.layers(),
-                                  .name = resource.name,
-                                  .kind = TopicProposal::Kind::kAlter,
-                                  .author = author_of(context),
-                                  .before = {before, partitions},
-                                  .after = {next, partitions}});
+  const config::Layers layers = view.layers();
+  const TopicProposal change{.image = view.image(),
+                             .layers = layers,
+                             .name = resource.name,
+                             .kind = TopicProposal::Kind::kAlter,
+                             .author = author_of(context),
+                             .before = {before, partitions},
+                             .after = {next, partitions}};
+  const ApiError error = check_protected_change(context, change, releases_holds);
+  return error.failed() ? error : check_topic_rules(view, change);
 }
 
 void add_records(const View& view, const ConfigResource& resource, const Changed& changed,
@@ -341,14 +345,14 @@ std::expected<Changed, ApiError> changes_of(const View& view, const ConfigResour
 }
 
 // The older request replaces everything: what it does not name is removed. But a tool that sets the
-// retention must not lift a residency rule, the default one, the regions of principals, or a
-// minimum of racks.
+// retention must not lift a residency rule, the default one, the regions of principals, a
+// minimum of racks, or the protection of records.
 std::expected<Changed, ApiError> changes_of(const View& view, const ConfigResource& resource,
                                             const Legacy& request) {
   Changed changed;
   for (const auto& [key, value] : view.image().configs(resource.type, resource.name)) {
     if (config::is_link_key(key) || key.starts_with(config::kResidencyKey)) continue;
-    if (config::is_rack_minimum_key(key)) continue;
+    if (config::is_rack_minimum_key(key) || config::is_protection_key(key)) continue;
     changed[key] = std::nullopt;
   }
   // The cluster has this one of its own accord, and cannot be without it.
@@ -363,6 +367,14 @@ std::expected<Changed, ApiError> changes_of(const View& view, const ConfigResour
   }
   return changed;
 }
+
+bool releases_holds(const Incremental& request) {
+  return std::ranges::any_of(request.configs, [](const auto& setting) {
+    return setting.name == config::kHoldsKey &&
+           setting.config_operation == std::to_underlying(Operation::kSubtract);
+  });
+}
+bool releases_holds(const Legacy&) { return false; }
 
 // The handler of the request has put the authors into it.
 template <class Resource>
@@ -425,7 +437,7 @@ Decision<Response> alter(const View& view, const Context& context, const Request
     } else if (auto changed = changes_of(view, resource, wanted); !changed) {
       error = changed.error();
     } else {
-      error = check_change(view, context, resource, *changed);
+      error = check_change(view, context, resource, *changed, releases_holds(wanted));
       const std::size_t first = decision.records.size();
       if (!error.failed()) error = add_letter_authors(view, wanted, *changed, decision.records);
       if (!error.failed()) {

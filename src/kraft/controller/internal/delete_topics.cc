@@ -93,7 +93,7 @@ class Collector {
   void remove(const base::TopicId& id, const base::TopicName& name) {
     const metadata::TopicUse use{.kind = metadata::TopicUse::Kind::kDelete,
                                  .auditing = view_.settings.audit};
-    if (const auto error = metadata::check_reserved(view_.image(), name.view(), use)) {
+    if (const auto error = metadata::check_removal(view_.image(), name.view(), use)) {
       answer(name, id, error->code, error->message);
       return;
     }

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "config/protection_rules.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/own_state.h"
 #include "metadata/reserved_topics.h"
@@ -50,6 +51,32 @@ ApiError keeps_residency(const View& view, const TopicProposal& change) {
 }
 
 }  // namespace
+
+ApiError check_protected_change(const Context& context, const TopicProposal& change,
+                                bool releases) {
+  const config::Values& before = change.before.settings;
+  const config::Values& after = change.after.settings;
+  // Coordinators and the registry rely on compaction, and delete outdated records themselves.
+  if (metadata::find_reserved(change.image, change.name) != nullptr &&
+      change.name != config::kAuditTopic && config::protection_of(after).is_protected() &&
+      !config::protection_of(before).is_protected()) {
+    return {.code = wire::ErrorCode::kPolicyViolation,
+            .message = "The cluster reserves " + std::string(change.name) +
+                       ", so it can have no moldau.retention.* setting. Of the reserved topics "
+                       "only the audit trail can be protected."};
+  }
+  auto refusal = config::check_protection(
+      {.kind = config::ProtectedRequest::Kind::kConfigure,
+       .topic = change.name,
+       .before = before,
+       .after = after,
+       .releases = releases,
+       .inherits = change.kind == TopicProposal::Kind::kCreate && context.by_link,
+       .earliest = context.wall_now - context.doubt.count(),
+       .latest = context.stamp_time()});
+  if (!refusal) return {};
+  return {.code = wire::ErrorCode::kPolicyViolation, .message = std::move(refusal)};
+}
 
 ApiError check_topic_rules(const View& view, const TopicProposal& change) {
   for (const metadata::TopicRule rule : view.settings.topic_rules) {

@@ -18,4 +18,9 @@ using metadata::TopicProposal;
 // caller has already validated the values of the topic's settings.
 [[nodiscard]] ApiError check_topic_rules(const View& view, const TopicProposal& change);
 
+// Checks a new or changed topic against its holds, its minimum and its lock. `releases` says that
+// the request changes the holds by SUBTRACT.
+[[nodiscard]] ApiError check_protected_change(const Context& context, const TopicProposal& change,
+                                              bool releases);
+
 }  // namespace moldau::controller

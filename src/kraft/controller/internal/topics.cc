@@ -294,6 +294,9 @@ std::expected<Plan, ApiError> plan_topic(const View& view, const Context& contex
       .author = restored ? TopicProposal::Author::kRestore : author_of(context),
       .before = {none, 0},
       .after = {*configs, static_cast<std::size_t>(requested_partitions(view, topic))}};
+  if (auto error = check_protected_change(context, change, false); error.failed()) {
+    return std::unexpected(std::move(error));
+  }
   if (auto error = check_topic_rules(view, change); error.failed()) {
     return std::unexpected(std::move(error));
   }

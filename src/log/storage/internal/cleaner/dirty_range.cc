@@ -82,7 +82,9 @@ base::Timestamp roll_deadline(const LogState& log) {
 }
 
 rt::Task<Result<DirtyRange>> find_dirty(LogState& log) {
-  DirtyRange range{.from = first_dirty(log), .truncations = log.truncations};
+  DirtyRange range{.from = first_dirty(log),
+                   .truncations = log.truncations,
+                   .protected_age = log.options->protected_age};
   range.upto = range.from;
   const auto segments = log.segments;
   base::Offset stable = std::min(log.log->last_stable_offset(), log.recovery_point);
@@ -95,6 +97,15 @@ rt::Task<Result<DirtyRange>> find_dirty(LogState& log) {
     const SegmentRef& segment = segments[i];
     const base::Offset end = segments[i + 1]->base_offset;
     if (end > stable || !is_cleanable(log, segment)) break;
+    // The lag below spares only dirty segments, and a run also rewrites the clean ones.
+    if (const std::int64_t age = range.protected_age.count(); age > 0) {
+      CO_TRY(co_await learn_largest(log, segment));
+      const base::Timestamp newest = time_or_files(log, segment->largest_timestamp, *segment);
+      if (segment->size > 0 && later_by(newest, age) > earliest) {
+        range.changes_at = later_by(newest, age);
+        break;
+      }
+    }
     if (end > range.from) {
       if (const base::Timestamp until = kept_for_cut_until(log, *segments[i + 1], now);
           until > now) {

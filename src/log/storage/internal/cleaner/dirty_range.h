@@ -18,10 +18,11 @@
 namespace moldau::storage::internal {
 
 struct DirtyRange {
-  base::Offset from{0};              // the first offset that no run has seen
-  base::Offset upto{0};              // where the first segment begins that must stay as it is
-  std::vector<SegmentRef> segments;  // below `upto`
-  std::uint64_t truncations = 0;     // of the log, before it was looked at
+  base::Offset from{0};                   // the first offset that no run has seen
+  base::Offset upto{0};                   // where the first segment begins that must stay as it is
+  std::vector<SegmentRef> segments;       // below `upto`
+  std::uint64_t truncations = 0;          // of the log, before it was looked at
+  base::Milliseconds64 protected_age{0};  // likewise
   std::uint64_t clean_bytes = 0;
   std::uint64_t dirty_bytes = 0;
   base::Timestamp oldest{-1};  // of the dirty part; -1: nothing is dirty
