@@ -200,6 +200,19 @@ INSTANTIATE_TEST_SUITE_P(
         Plant{PlantedBug::kLaterProducersKept, "eras", "acknowledged, and nowhere", {}, 86},
         Plant{PlantedBug::kErasedKeyStays, "eras", "deleted, and back", {}, 50}));
 
+constexpr std::string_view kProtectedGone = "the protected record";
+INSTANTIATE_TEST_SUITE_P(
+    OfHolds, PlantedBugs,
+    ::testing::Values(Plant{PlantedBug::kHeldRecordsExpire, "holds", kProtectedGone},
+                      Plant{PlantedBug::kProtectedTopicDeleted, "holds", kProtectedGone},
+                      Plant{PlantedBug::kProtectedTopicTrimmed, "holds", kProtectedGone},
+                      Plant{PlantedBug::kProtectedTierEnded, "holds", kProtectedGone},
+                      Plant{PlantedBug::kHoldDroppedUnasked, "holds", kProtectedGone},
+                      Plant{PlantedBug::kLockedMinimumLowered, "holds", kProtectedGone},
+                      Plant{PlantedBug::kLockRemoved, "holds", kProtectedGone},
+                      Plant{PlantedBug::kLockEndsWithoutNotice, "holds", kProtectedGone},
+                      Plant{PlantedBug::kLockTrustsProducers, "holds", kProtectedGone}));
+
 INSTANTIATE_TEST_SUITE_P(
     OfLookups, PlantedBugs,
     ::testing::Values(

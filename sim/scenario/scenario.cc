@@ -12,6 +12,7 @@
 #include "sim/scenario/eras.h"
 #include "sim/scenario/full_disk.h"
 #include "sim/scenario/groups.h"
+#include "sim/scenario/holds.h"
 #include "sim/scenario/ledger.h"
 #include "sim/scenario/linked_regions.h"
 #include "sim/scenario/lookups.h"
@@ -167,7 +168,7 @@ constexpr Scenario of_regions(std::string_view name, WorldReport (*run)(const Wo
 }
 
 // The comment above a scenario names the promises of docs/guarantees.md that it checks.
-constexpr std::array<Scenario, 47> kScenarios = {{
+constexpr std::array<Scenario, 48> kScenarios = {{
     // Guards: crash
     {.name = "produce-consume",
      .unit = "batches",
@@ -295,6 +296,14 @@ constexpr std::array<Scenario, 47> kScenarios = {{
      .crashes_min = 0,
      .seeds_for_marks = 60,
      .required_marks = kEraMarks,
+     .needs_cluster = true},
+    {.name = "holds",
+     .unit = "records",
+     .run = run_holds,
+     .acknowledged_min = 10,
+     .crashes_min = 2,
+     .seeds_for_marks = 20,
+     .required_marks = kHoldMarks,
      .needs_cluster = true},
     of_cluster("one-address", run_one_address, kOneAddressMarks),
     of_cluster("one-address-transfers", run_one_address_transfers, kBalancedMarks),

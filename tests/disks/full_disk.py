@@ -109,6 +109,19 @@ def everything_else_goes_on(machine):
     machine.wait("it is full as before", machine.is_full)
 
 
+def a_held_topic_makes_no_room(machine):
+    """`check` says so."""
+    machine.run("topic", "hold", "old", "case-1")
+    machine.run("config", "set", "topic", "old", "retention.bytes=1")
+    machine.run("topic", "delete", "old", status=1)
+    said = machine.run("check", status=1).stdout.decode()
+    expect("protected topics keep their records: old" in " ".join(said.split()), said)
+    found = machine.old.difference(machine.node)
+    expect(found is None and machine.is_full(), found)
+    machine.run("config", "unset", "topic", "old", "retention.bytes")
+    machine.run("topic", "hold", "old", "case-1", "--release")
+
+
 def a_deleted_topic_makes_room(machine):
     """The producer that was refused comes to its end, and never knew."""
     machine.orders.finishing = True  # It would fill the room within two seconds.
@@ -176,7 +189,7 @@ def small_appends_outlast_a_kill_without_space(machine):
 
 
 CHECKS = (producers_fill_it, operators_are_told, a_producer_may_try_again, everything_else_goes_on,
-          a_deleted_topic_makes_room, another_program_takes_the_rest,
+          a_held_topic_makes_no_room, a_deleted_topic_makes_room, another_program_takes_the_rest,
           small_appends_outlast_a_kill_without_space)
 
 

@@ -169,6 +169,18 @@ TEST(ClusterRules, TopicsThatLoseRecordsOrKeepThemForEver) {
   EXPECT_EQ(rules_of(facts), Rules());
 }
 
+TEST(ClusterRules, ProtectedTopicsAreNotedAndNamedAtAFullDisk) {
+  CheckFacts facts = sound_cluster();
+  facts.topics["orders"]["moldau.retention.holds"] = "";
+  EXPECT_EQ(rules_of(facts), Rules());
+  facts.health[BrokerId(2)].add(broker::HealthKind::kDiskFull, "/data");
+  EXPECT_FALSE(check_cluster(facts).at(0).why.contains("orders"));
+  facts.topics["orders"]["moldau.retention.holds"] = "case-1";
+  EXPECT_TRUE(check_cluster(facts).at(0).why.contains("keep their records: orders"));
+  facts.health.clear();
+  EXPECT_EQ(rules_of(facts), Rules{"retention-held"});
+}
+
 TEST(ClusterRules, LeadersThatAreNotWhereTheyBelong) {
   CheckFacts facts = sound_cluster();
   facts.cluster.topics[0].partitions[1].leader = BrokerId(1);

@@ -260,6 +260,50 @@ TEST(CompactionRun, WaitsForTheHighWatermarkAndTheMinimumLag) {
   EXPECT_LT(records.size(), 200U);
 }
 
+// Their timestamps may be later than those of the dirty records that replace them.
+TEST(CompactionRun, SparesProtectedRecordsThatItHasBeenThrough) {
+  World world(1, quick_cleaner());
+  world.start();
+  LogOptions options = compacted();
+  Log* log = world.open("t", 0, options);
+  put_rounds(world, *log, 20);
+  world.simulation.run_for(2s);
+  ASSERT_TRUE(log->roll().has_value());
+  world.simulation.run_for(2s);
+  const std::size_t kept = records_of(world, *log).size();
+  options.protected_age = options.min_compaction_lag = base::Milliseconds64(20'000);
+  log->set_options(options);
+  record::CodecContexts contexts;
+  for (int i = 0; i < 200; ++i) {
+    record::BatchBuilder builder({});
+    const std::string key = "key" + std::to_string(i % 10);
+    ASSERT_TRUE(builder.add({.timestamp = world.node->loop(0).wall_now() - 60'000,
+                             .key = base::as_bytes(key),
+                             .value = base::as_bytes("late")}));
+    ASSERT_TRUE(log->append_as_leader(*builder.finish(contexts), LeaderEpoch(0),
+                                      logstate::AppendOrigin::kClient));
+  }
+  put_rounds(world, *log, 0);
+  world.simulation.run_for(5s);
+  EXPECT_EQ(records_of(world, *log).size(), kept + 200);
+  world.simulation.run_for(20s);
+  EXPECT_LT(records_of(world, *log).size(), 100U);
+}
+
+TEST(CompactionRun, GivesUpWhenAHoldComes) {
+  World world(1, quick_cleaner());
+  world.start();
+  LogOptions options = compacted();
+  Log* log = world.open("t", 0, options);
+  put_rounds(world, *log, 100);
+  const auto runs = [&] { return world.storage->store(0).stats().cleaner_map_bytes > 0; };
+  ASSERT_TRUE(world.simulation.run_until(runs, 2s));
+  options.protected_age = base::Milliseconds64::max();
+  log->set_options(options);
+  world.simulation.run_for(5s);
+  EXPECT_EQ(records_of(world, *log).size(), 1000U);
+}
+
 TEST(CompactionRun, TheMinimumLagProtectsRecordsWithoutATimestamp) {
   World world(1, quick_cleaner());
   world.start();

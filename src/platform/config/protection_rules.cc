@@ -80,7 +80,8 @@ ProtectionRefusal keeps_log_start(const ProtectedRequest& request) {
 ProtectionRefusal keeps_tier(const ProtectedRequest& request) {
   if (base::planted(base::PlantedBug::kProtectedTierEnded)) return std::nullopt;
   const auto has_tier = [](const Values& values) {
-    return is_tiered({}, resolve_topic({}, values), false);
+    return values.contains("remote.storage.enable") &&
+           is_tiered({}, resolve_topic({}, values), false);
   };
   if (request.before == request.after || !has_tier(request.before) || has_tier(request.after)) {
     return std::nullopt;

@@ -1,0 +1,18 @@
+// The scenario holds: an operator tries every way to remove protected records, while nodes crash
+// and leaders change, and again in a cluster that is restored from the store.
+#pragma once
+
+#include <array>
+#include <string_view>
+
+#include "sim/scenario/scenario.h"
+
+namespace moldau::sim {
+
+inline constexpr std::array<std::string_view, 5> kHoldMarks = {
+    "a compacted topic is held", "an expiring topic is held", "refused",
+    "a hold is released beside another", "a restored cluster protects the records"};
+
+[[nodiscard]] WorldReport run_holds(const WorldOptions& options);
+
+}  // namespace moldau::sim

@@ -1,0 +1,105 @@
+"""A link adds protection to a mirror and never takes any away, and no promotion loses a record."""
+
+from harness import expect
+from regions import Region, merge_all, wait_until_merged
+from test_continuity import earliest
+from test_promotion import reset, wait_for_offset
+from test_tables import COMPACT, diverge
+
+HOLDS, MINIMUM, LOCK = (f"moldau.retention.{key}" for key in ("holds", "min.ms", "lock"))
+STAMPED = "message.timestamp.type=LogAppendTime"
+DAY_MS = 86_400_000
+
+
+def retention(region, topic):
+    told = region.query("topic", "describe", topic)[0]["retention"]
+    return told["holds"], told["min_ms"], told["locked"]
+
+
+def configure(region, topic, *settings):
+    region.run("config", "set", "topic", topic, *settings)
+
+
+def wait_until_copied(source, mirror, topic, number):
+    """All settings that the source has now."""
+    configure(source, topic, f"max.message.bytes={number}")
+    mirror.wait("the mirror has looked", lambda: mirror.query("topic", "describe", topic)[0][
+        "configs"].get("max.message.bytes") == str(number))
+
+
+def test_a_link_adds_holds_and_raises_but_never_releases_lowers_or_locks(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        for topic in ("bets", "ledger"):
+            eu.create_topic(topic, 1)
+            eu.write(topic, ["a", "b", "c"])
+        configure(eu, "ledger", STAMPED, f"{MINIMUM}=2d", f"{LOCK}=true")
+        us.link_from(eu, "bets|ledger")
+        us.wait_for_no_lag("eu", "bets", "ledger")
+        expect(retention(us, "ledger") == ([], 2 * DAY_MS, False), retention(us, "ledger"))
+        us.run("topic", "hold", "bets", "of-us")
+        configure(eu, "bets", f"{HOLDS}=of-eu", f"{MINIMUM}=2d", STAMPED)
+        both = (["of-us", "of-eu"], 2 * DAY_MS)
+        us.wait("the mirror follows", lambda: retention(us, "bets") == (*both, False))
+        us.run("topic", "lock", "bets", "--for", "2d", "--execute")
+
+        us.run("link", "rehearse", "eu")
+        expect("deleted 2 topic" in us.run("link", "rehearse", "eu", "--end").stdout, "rehearsal")
+
+        eu.run("topic", "hold", "bets", "of-eu", "--release")
+        eu.run("config", "unset", "topic", "bets", MINIMUM, "message.timestamp.type")
+        eu.run("topic", "trim", "bets", "--before", 2, "--execute")
+        wait_until_copied(eu, us, "bets", 900_000)
+        expect(not us.wait_for_state("eu", "bets", "mirroring")["problem"], us.link("eu"))
+        us.refuses("cannot be deleted", "topic", "delete", "bets")
+        us.run("link", "switchover", "eu")
+        expect(retention(us, "bets") == (*both, True), retention(us, "bets"))
+        expect(us.values("bets") == ["a", "b", "c"], "the switchover has repeated the trim")
+
+
+def test_a_held_mirror_follows_no_purge(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        topics = held, free = "shop-a-repartition", "shop-b-repartition"
+        for topic in topics:
+            eu.create_topic(topic, 1)
+            eu.write(topic, range(10))
+            reset(eu, "shop", topic, 8)
+        us.link_from(eu, ".*")
+        for topic in topics:
+            wait_for_offset(us, "shop", topic, 8)
+        us.run("topic", "hold", held, "case-1")
+        for topic in topics:
+            eu.run("topic", "trim", topic, "--before", 6, "--execute")
+        us.wait("the other mirror is purged", lambda: earliest(us, free) == 6)
+        expect(earliest(us, held) == 0, "the held mirror is purged")
+
+
+def test_failing_back_saves_a_protected_table_in_a_protected_side_topic(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        diverge(eu, us, *COMPACT)
+        before = eu.values("players")
+        configure(eu, "players", STAMPED, f"{HOLDS}=case-1", f"{MINIMUM}=1d", f"{LOCK}=true")
+        eu.run("topic", "lock", "players", "--end", "--execute")
+        eu.link_from(us, "players")
+        eu.wait("it has failed back", lambda: eu.table("players").get("fay"))
+        (side,) = (each["topic"] for each in eu.query("topic", "list") if "diverged" in each["topic"])
+        expect(eu.values(side) == before, eu.values(side))
+        for topic in ("players", side):
+            expect(retention(eu, topic) == (["case-1"], DAY_MS, True), retention(eu, topic))
+
+
+def test_each_region_protects_its_own_copy_of_a_merged_topic(folder):
+    eager = {"log.retention.check.interval.ms": 100}
+    with Region(folder, "eu", settings=eager) as eu, Region(folder, "us", settings=eager) as us:
+        for region in (eu, us):
+            region.create_topic("bets", 1)
+        eu.run("topic", "hold", "bets", "case-1")
+        merge_all((eu, us), "bets")
+        for region in (eu, us):
+            region.write("bets", [region.name])
+        wait_until_merged((eu, us), "bets")
+        for region in (eu, us):
+            region.wait("both have both", lambda r=region: len(r.values("bets")) == 2)
+        for region in (eu, us):
+            configure(region, "bets", "retention.ms=1")
+        us.wait("the other copy expires", lambda: not us.values("bets"))
+        expect(sorted(eu.values("bets")) == ["eu", "us"], eu.values("bets"))

@@ -1,0 +1,54 @@
+"""Protected records stay in the store, in a restored cluster, and after a start on older disks."""
+
+from harness import expect
+from sites import Site
+from test_eras import go_back, snapshot, twin, wait_until_read_only
+from test_older_rules import steps
+
+HOLDS, MINIMUM, LOCK = (f"moldau.retention.{key}" for key in ("holds", "min.ms", "lock"))
+VALUES = ["1", "2", "3"]
+
+
+def test_held_records_leave_the_disks_but_not_the_store_and_are_restored(folder):
+    with Site(folder, "main") as site, Site(folder, "spare") as spare:
+        site.tiered("held", 1, "retention.ms=1", f"{HOLDS}=case-1")
+        site.tiered("locked", 1, "retention.ms=1", f"{MINIMUM}=1d", f"{LOCK}=true",
+                    "message.timestamp.type=LogAppendTime")
+        site.tiered("free", 1, "retention.ms=1")
+        for topic in ("held", "locked", "free"):
+            site.write(topic, VALUES)
+        site.tier("sync")
+        site.wait("the free records expire", lambda: not site.read("free"))
+        for topic in ("held", "locked"):
+            site.wait_until_cold(topic)
+            said = site.run("config", "set", "topic", topic, "remote.storage.enable=false",
+                            "remote.log.delete.on.disable=true", status=1).stderr
+            expect("cannot turn its tier off" in said and site.read(topic) == VALUES, said)
+
+        told = str(spare.restore(site))
+        expect(told.count("not its lock") == 1, told)
+        found = [each["retention"] for each in spare.query("topic", "describe", "held", "locked")]
+        expect([(each["holds"], each["min_ms"], each["locked"]) for each in found] ==
+               [(["case-1"], -1, False), ([], 86_400_000, False)], found)
+        expect(spare.read("held") == spare.read("locked") == VALUES, "the restored records")
+
+        site.run("topic", "hold", "held", "case-1", "--release")
+        site.wait("the released records expire", lambda: not site.read("held"))
+
+
+def test_older_disks_take_over_only_with_the_later_protection(folder):
+    with Site(folder, "main") as site, twin(folder, site) as older:
+        site.tiered("bets", 1, f"{HOLDS}=case-1")
+        site.write("bets", VALUES)
+        site.tier("sync")
+        snapshot(site, older)
+        site.run("config", "set", "topic", "bets", f"{HOLDS}=case-1,case-2", f"{MINIMUM}=30d")
+        site.tier("sync")
+        go_back(site, older)
+        wait_until_read_only(site)
+        needed = f"{HOLDS}=case-1,case-2", f"{MINIMUM}=2592000000"
+        told = steps(site, "sync", "--take-over")
+        expect(f"config set topic bets {' '.join(needed)}" in told, told)
+        site.run("config", "set", "topic", "bets", *needed)
+        site.take_over()
+        expect(site.read("bets") == VALUES, "the records")
