@@ -159,8 +159,7 @@ def walk_changes(tab, api, pictures):
     tab.shows("Forked drafts as by-page")
     expect(api.all_records("by-page") == api.all_records("by-command") != [], "the forks differ")
     api.call("PATCH", "/v1/topics/drafts/settings", {"settings": {"moldau.lookup": "true"}})
-    api.call("POST", "/v1/topics", {"name": "kept", "settings": {"moldau.retention.holds": "c-1"}},
-             201)
+    api.call("POST", "/v1/topics", {"name": "kept", "settings": {"moldau.retention.holds": "c-1"}})
     tab.open("/topics/kept", "held by c-1 until released")
     tab.open("/topics/drafts/settings", "moldau.lookup")
     see(tab.rows("Settings").filter(has_text="moldau.lookup")).to_contain_text("true")

@@ -2,7 +2,7 @@
 
 import contextlib
 
-from harness import thorough
+from harness import expect, thorough
 from regions import Region
 from supervisor import Supervisor
 from tallies import GUARANTEES, Tallies
@@ -88,3 +88,35 @@ def test_streams_counts_right_with_its_defaults(folder):
             writer, standby = standby, writer
             print(f"     {promote.__name__} to {writer.name}: {tallies.repeats.total()} repeats",
                   flush=True)
+
+
+@thorough
+def test_streams_purges_no_held_topic_and_goes_on(folder):
+    def eager(region):
+        path = properties_of(region)
+        path.write_text(f"{path.read_text()}repartition.purge.interval.ms=200\n"
+                        "commit.interval.ms=200\n")
+        return path
+
+    def starts():
+        return [each["partitions"][0]["earliest"]
+                for each in eu.query("topic", "describe", *topics, "--offsets")]
+
+    with (Region(folder, "eu", settings={"moldau.audit.enable": "true"}) as eu,
+          Supervisor(lambda: None, eu) as supervisor):
+        tallies = Tallies(folder, supervisor, eager)
+        tallies.open(eu)
+        tallies.audit(eu)
+        topics = [each["topic"] for each in eu.query("topic", "list")
+                  if each["topic"].endswith("-repartition")]
+        for topic in topics:
+            eu.run("topic", "hold", topic, "case-1")
+        held = starts()
+        tallies.audit(eu)
+        eu.wait("a purge is refused", lambda: "cannot be trimmed" in str(eu.values("__moldau_audit")))
+        tallies.audit(eu)
+        expect(starts() == held, starts())
+        for topic in topics:
+            eu.run("topic", "hold", topic, "case-1", "--release")
+        tallies.audit(eu)
+        eu.wait("Streams purges again", lambda: all(a > b for a, b in zip(starts(), held)))
