@@ -101,11 +101,11 @@ std::string unfit_advice(std::string_view text) {
   for (const char* by_hand : {"delete the topic", "delete the folder", "delete the objects"}) {
     if (text.contains(by_hand)) return by_hand;
   }
-  constexpr std::array<std::string_view, 11> kFollowed = {
+  constexpr std::array<std::string_view, 12> kFollowed = {
       "tier status",           "tier check",   "tier sync",
       "tier restore",          "tier give-up", "tier remove",
       "topic trim` to offset", "check`",       "config set topic",
-      "topic alter",           "help "};
+      "topic alter",           "topic lock",   "help "};
   constexpr std::string_view kCommand = "`moldau ";
   for (auto at = text.find(kCommand); at != text.npos; at = text.find(kCommand)) {
     text.remove_prefix(at + kCommand.size());

@@ -75,6 +75,14 @@ rt::Task<std::optional<config::Protection>> protection_at_leaders(client::Cluste
   co_return test(told) ? std::optional(told) : std::nullopt;
 }
 
+// Another broker may not have read yet what the last command has confirmed at the leaders.
+rt::Task<client::ClientResult<config::Protection>> read_confirmed(client::Cluster* cluster,
+                                                                  std::string topic) {
+  const config::Protection told = CO_TRY(co_await read_protection(cluster, topic));
+  const auto any = [](const config::Protection&) { return true; };
+  co_return (co_await protection_at_leaders(cluster, topic, any)).value_or(told);
+}
+
 // Yields the protection that the leaders have afterwards.
 rt::Task<client::ClientResult<config::Protection>> change_protection(
     client::Cluster* cluster, std::string topic, std::vector<client::SettingChange> changes,
@@ -88,7 +96,7 @@ rt::Task<client::ClientResult<config::Protection>> change_protection(
   co_return client::fail(client::ClientErrorKind::kTimeout,
                          "the change of topic " + topic +
                              " is stored, but not every leader has confirmed it; see `moldau "
-                             "cluster`, and run the command again");
+                             "cluster` and `moldau topic describe`");
 }
 
 void print_protection(const ProtectOptions& options, const config::Protection& protection,
@@ -112,7 +120,9 @@ rt::Task<int> hold_topic(client::Cluster& cluster, const ProtectOptions& options
   const auto has_hold = [name = options.hold](const config::Protection& protection) {
     return std::ranges::count(protection.holds, name) > 0;
   };
-  const auto before = co_await read_protection(&cluster, options.topic);
+  // A leader that hangs must not delay a new hold.
+  const auto read = options.release ? &read_confirmed : &read_protection;
+  const auto before = co_await read(&cluster, options.topic);
   if (!before) co_return failed(before.error());
   if (options.release && !has_hold(*before)) {
     print_error("topic " + options.topic + " has no hold " + options.hold +
@@ -169,7 +179,7 @@ client::ClientResult<config::Protection> planned_lock(const ProtectOptions& opti
 }
 
 rt::Task<int> lock_topic(client::Cluster& cluster, const ProtectOptions& options) {
-  const auto before = co_await read_protection(&cluster, options.topic);
+  const auto before = co_await read_confirmed(&cluster, options.topic);
   if (!before) co_return failed(before.error());
   const base::Timestamp now = cluster.loop().wall_now();
   auto planned = planned_lock(options, *before, now);

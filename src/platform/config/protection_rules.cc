@@ -132,6 +132,7 @@ ProtectionRefusal keeps_lock(const ProtectedRequest& request) {
 }
 
 ProtectionRefusal lock_has_minimum(const ProtectedRequest& request) {
+  if (request.kind != ProtectedRequest::Kind::kConfigure) return std::nullopt;
   const Protection after = protection_of(request.after);
   if (!after.is_locked(request.earliest) || after.minimum.count() >= 0) return std::nullopt;
   return std::string(kRetentionLockKey) + " locks " + std::string(kMinRetentionKey) +
