@@ -28,7 +28,8 @@ def expect_no_gap(region, link, topic, state="mirroring"):
 @guards("link-source")
 def test_only_a_repartition_topic_follows_a_trim_and_only_behind_its_groups(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
-        starts = {"shop-orders": 0, "foreign-repartition": 0, TOTALS: 6, "shop-b-repartition": 2}
+        starts = {"shop-orders": 0, "foreign-repartition": 0, TOTALS: 6, "shop-b-repartition": 2,
+                  "shop-held-repartition": 0}
         for topic in starts:
             eu.create_topic(topic, 1)
             eu.write(topic, range(10))
@@ -37,6 +38,7 @@ def test_only_a_repartition_topic_follows_a_trim_and_only_behind_its_groups(fold
         for topic in starts:
             wait_for_offset(us, "shop", topic, 8)
         reset(us, "audit", "shop-b-repartition", 2)
+        us.run("topic", "hold", "shop-held-repartition", "case-1")
         for topic in starts:
             trim(eu, topic, 6)
         us.wait("the starts", lambda: {each: earliest(us, each) for each in starts} == starts)

@@ -2,8 +2,6 @@
 
 from harness import expect
 from regions import Region, merge_all, wait_until_merged
-from test_continuity import earliest
-from test_promotion import reset, wait_for_offset
 from test_tables import COMPACT, diverge
 
 HOLDS, MINIMUM, LOCK = (f"moldau.retention.{key}" for key in ("holds", "min.ms", "lock"))
@@ -56,23 +54,6 @@ def test_a_link_adds_holds_and_raises_but_never_releases_lowers_or_locks(folder)
         expect(us.values("bets") == ["a", "b", "c"], "the switchover has repeated the trim")
 
 
-def test_a_held_mirror_follows_no_purge(folder):
-    with Region(folder, "eu") as eu, Region(folder, "us") as us:
-        topics = held, free = "shop-a-repartition", "shop-b-repartition"
-        for topic in topics:
-            eu.create_topic(topic, 1)
-            eu.write(topic, range(10))
-            reset(eu, "shop", topic, 8)
-        us.link_from(eu, ".*")
-        for topic in topics:
-            wait_for_offset(us, "shop", topic, 8)
-        us.run("topic", "hold", held, "case-1")
-        for topic in topics:
-            eu.run("topic", "trim", topic, "--before", 6, "--execute")
-        us.wait("the other mirror is purged", lambda: earliest(us, free) == 6)
-        expect(earliest(us, held) == 0, "the held mirror is purged")
-
-
 def test_failing_back_saves_a_protected_table_in_a_protected_side_topic(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         diverge(eu, us, *COMPACT)
@@ -81,7 +62,7 @@ def test_failing_back_saves_a_protected_table_in_a_protected_side_topic(folder):
         eu.run("topic", "lock", "players", "--end", "--execute")
         eu.link_from(us, "players")
         eu.wait("it has failed back", lambda: eu.table("players").get("fay"))
-        (side,) = (each["topic"] for each in eu.query("topic", "list") if "diverged" in each["topic"])
+        (side,) = {each["topic"] for each in eu.query("topic", "list")} - {"players"}
         expect(eu.values(side) == before, eu.values(side))
         for topic in ("players", side):
             expect(retention(eu, topic) == (["case-1"], DAY_MS, True), retention(eu, topic))

@@ -113,7 +113,8 @@ def test_streams_purges_no_held_topic_and_goes_on(folder):
             eu.run("topic", "hold", topic, "case-1")
         held = starts()
         tallies.audit(eu)
-        eu.wait("a purge is refused", lambda: "cannot be trimmed" in str(eu.values("__moldau_audit")))
+        eu.wait("a purge is refused",
+                lambda: "cannot be trimmed" in str(eu.values("__moldau_audit")))
         tallies.audit(eu)
         expect(starts() == held, starts())
         for topic in topics:
