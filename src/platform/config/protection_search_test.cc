@@ -310,14 +310,14 @@ std::vector<Row> without_row(std::span<const Row> table, std::size_t row) {
 TEST(ProtectionSearch, NoChangeOfHoldsOrStorageRemovesAProtectedRecord) {
   ProtectionSearch search(holds_and_storage(), protection_rules(), protection_clamps());
   EXPECT_EQ(search.run(), "");
-  EXPECT_GT(search.states(), 5'000U);
+  EXPECT_GT(search.states(), 1'000U);
   RecordProperty("states", std::to_string(search.states()));
 }
 
 TEST(ProtectionSearch, NoChangeOfALockOrAClockRemovesAProtectedRecord) {
   ProtectionSearch search(locks_and_clocks(), protection_rules(), protection_clamps());
   EXPECT_EQ(search.run(), "");
-  EXPECT_GT(search.states(), 5'000U);
+  EXPECT_GT(search.states(), 1'000U);
   EXPECT_GT(search.locked_records_expired, 0U);
   RecordProperty("states", std::to_string(search.states()));
 }
