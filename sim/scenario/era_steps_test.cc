@@ -27,10 +27,10 @@ TEST(EraSteps, EachChangeOfARetentionBringsOne) {
   ASSERT_TRUE(person.create_topic(site, topic) && world.run_for(10s));
   const auto step = [&world] { return world.stored_era().value_or(config::Era()).step; };
   // The backups bring a step only every few seconds.
-  for (int size = 1'000'000; size < 1'000'008; ++size) {
+  for (int size = 1'000'000; size < 1'000'016; ++size) {
     const auto before = step();
-    ASSERT_TRUE(
-        person.set(site, "orders", {{.name = "retention.bytes", .value = std::to_string(size)}}));
+    const char* key = size < 1'000'008 ? "retention.bytes" : "moldau.retention.min.ms";
+    ASSERT_TRUE(person.set(site, "orders", {{.name = key, .value = std::to_string(size)}}));
     ASSERT_TRUE(world.run_for(300ms));
     EXPECT_GT(step(), before);
   }
