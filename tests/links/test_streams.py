@@ -120,4 +120,4 @@ def test_streams_purges_no_held_topic_and_goes_on(folder):
         for topic in topics:
             eu.run("topic", "hold", topic, "case-1", "--release")
         tallies.audit(eu)
-        eu.wait("Streams purges again", lambda: all(a > b for a, b in zip(starts(), held)))
+        eu.wait("Streams purges again", lambda: all(map(int.__gt__, starts(), held)))
