@@ -112,36 +112,36 @@ void print_protection(const ProtectOptions& options, const config::Protection& p
             << (text.empty() ? "not protected" : printable(text)) << "\n";
 }
 
-rt::Task<int> hold_topic(client::Cluster& cluster, const ProtectOptions& options) {
-  if (const auto valid = config::check_hold_name(options.hold); !valid) {
+rt::Task<int> hold_topic(client::Cluster* cluster, const ProtectOptions* options) {
+  if (const auto valid = config::check_hold_name(options->hold); !valid) {
     print_error(valid.error());
     co_return kExitUsage;
   }
-  const auto has_hold = [name = options.hold](const config::Protection& protection) {
+  const auto has_hold = [name = options->hold](const config::Protection& protection) {
     return std::ranges::count(protection.holds, name) > 0;
   };
   // A leader that hangs must not delay a new hold.
-  const auto read = options.release ? &read_confirmed : &read_protection;
-  const auto before = co_await read(&cluster, options.topic);
+  const auto read = options->release ? &read_confirmed : &read_protection;
+  const auto before = co_await read(cluster, options->topic);
   if (!before) co_return failed(before.error());
-  if (options.release && !has_hold(*before)) {
-    print_error("topic " + options.topic + " has no hold " + options.hold +
-                "; `moldau topic describe " + options.topic + "` lists its holds");
+  if (options->release && !has_hold(*before)) {
+    print_error("topic " + options->topic + " has no hold " + options->hold +
+                "; `moldau topic describe " + options->topic + "` lists its holds");
     co_return kExitFailed;
   }
   using Edit = client::SettingChange::Edit;
   std::vector<client::SettingChange> changes{
       {.name = std::string(config::kHoldsKey),
-       .value = options.hold,
-       .edit = options.release ? Edit::kSubtract : Edit::kAppend}};
+       .value = options->hold,
+       .edit = options->release ? Edit::kSubtract : Edit::kAppend}};
   const auto after =
-      co_await change_protection(&cluster, options.topic, std::move(changes),
-                                 [has_hold, release = options.release](const auto& told) {
+      co_await change_protection(cluster, options->topic, std::move(changes),
+                                 [has_hold, release = options->release](const auto& told) {
                                    return has_hold(told) != release;
                                  });
   if (!after) co_return failed(after.error());
-  print_protection(options, *after, cluster.loop().wall_now(), true);
-  if (!after->is_held() && !options.client.json) {
+  print_protection(*options, *after, cluster->loop().wall_now(), true);
+  if (!after->is_held() && !options->client.json) {
     std::cout << "Its retention and compaction count again, and may delete records at once.\n";
   }
   co_return kExitDone;
@@ -178,35 +178,35 @@ client::ClientResult<config::Protection> planned_lock(const ProtectOptions& opti
   return protection;
 }
 
-rt::Task<int> lock_topic(client::Cluster& cluster, const ProtectOptions& options) {
-  const auto before = co_await read_confirmed(&cluster, options.topic);
+rt::Task<int> lock_topic(client::Cluster* cluster, const ProtectOptions* options) {
+  const auto before = co_await read_confirmed(cluster, options->topic);
   if (!before) co_return failed(before.error());
-  const base::Timestamp now = cluster.loop().wall_now();
-  auto planned = planned_lock(options, *before, now);
+  const base::Timestamp now = cluster->loop().wall_now();
+  auto planned = planned_lock(*options, *before, now);
   if (!planned) co_return failed(planned.error());
   const base::Timestamp end = planned->lock_end.value_or(config::kEndlessLock);
   std::vector<client::SettingChange> changes{
       {.name = std::string(config::kRetentionLockKey),
-       .value = options.end ? std::to_string(end.value()) : "true"}};
-  if (!options.end) {
+       .value = options->end ? std::to_string(end.value()) : "true"}};
+  if (!options->end) {
     changes.push_back({.name = std::string(config::kMinRetentionKey),
                        .value = std::to_string(planned->minimum.count())});
   }
-  if (options.execute) {
+  if (options->execute) {
     planned = co_await change_protection(
-        &cluster, options.topic, std::move(changes),
+        cluster, options->topic, std::move(changes),
         [end, minimum = planned->minimum](const config::Protection& told) {
           return told.lock_end == end && told.minimum >= minimum;
         });
     if (!planned) co_return failed(planned.error());
   } else {
-    const auto valid = co_await client::SettingsAdmin(cluster).change(
-        client::ConfigResource::kTopic, options.topic, std::move(changes), true);
+    const auto valid = co_await client::SettingsAdmin(*cluster).change(
+        client::ConfigResource::kTopic, options->topic, std::move(changes), true);
     if (!valid) co_return failed(valid.error());
   }
-  print_protection(options, *planned, now, options.execute);
-  if (options.execute || options.client.json) co_return kExitDone;
-  if (!options.end) {
+  print_protection(*options, *planned, now, options->execute);
+  if (options->execute || options->client.json) co_return kExitDone;
+  if (!options->end) {
     std::cout << "Nobody can then lower the minimum, trim the topic or delete it, not even a super "
                  "user. The lock ends one minimum after --end. The disks must hold all records "
                  "meanwhile.\n";
@@ -215,11 +215,16 @@ rt::Task<int> lock_topic(client::Cluster& cluster, const ProtectOptions& options
   co_return kExitDone;
 }
 
+template <auto kCommand>
+rt::Task<int> with_pointers(client::Cluster& cluster, const ProtectOptions& options) {
+  return kCommand(&cluster, &options);
+}
+
 void add_topic_hold(CLI::App& topic, Action& action) {
   auto options = std::make_shared<ProtectOptions>();
   CLI::App* command = add_client_command(
       topic, "hold", "Keep all records of a topic until a release (experimental)", options,
-      &hold_topic, action);
+      &with_pointers<&hold_topic>, action);
   command->add_option("topic", options->topic, "Name of the topic")->required();
   command->add_option("name", options->hold, "Name of the hold, such as that of a case")
       ->required();
@@ -235,7 +240,7 @@ void add_topic_lock(CLI::App& topic, Action& action) {
   auto options = std::make_shared<ProtectOptions>();
   CLI::App* command = add_client_command(
       topic, "lock", "Keep each record for a time that nobody can shorten (experimental)", options,
-      &lock_topic, action);
+      &with_pointers<&lock_topic>, action);
   command->add_option("topic", options->topic, "Name of the topic")->required();
   CLI::Option* minimum =
       command->add_option("--for", options->minimum, "How long each record stays, such as 1825d");

@@ -174,9 +174,9 @@ TEST(ClusterRules, ProtectedTopicsAreNotedAndNamedAtAFullDisk) {
   facts.topics["orders"]["moldau.retention.holds"] = "";
   EXPECT_EQ(rules_of(facts), Rules());
   facts.health[BrokerId(2)].add(broker::HealthKind::kDiskFull, "/data");
-  EXPECT_FALSE(check_cluster(facts).at(0).why.contains("orders"));
+  EXPECT_FALSE(check_cluster(facts).back().why.contains("orders"));
   facts.topics["orders"]["moldau.retention.holds"] = "case-1";
-  EXPECT_TRUE(check_cluster(facts).at(0).why.contains("keep their records: orders"));
+  EXPECT_TRUE(check_cluster(facts).back().why.contains("keep their records: orders"));
   facts.health.clear();
   EXPECT_EQ(rules_of(facts), Rules{"retention-held"});
 }
