@@ -12,7 +12,7 @@ set_target_properties(moldau PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 64
 target_compile_definitions(moldau PRIVATE MOLDAU_VERSION="${PROJECT_VERSION}")
 link_modules(moldau PRIVATE
   base config rt wire record security logstate metadata raft controller replica coord storage client
-  balance serde schema_client server survey manual web node http metrics logformat intake registry_rest edge sql link_verify io sim)
+  balance serde schema_client server survey manual web node http metrics logformat intake registry_rest edge sql link_verify erasure eraser io sim)
 target_link_libraries(moldau PRIVATE dep::re2)
 target_compile_options(moldau PRIVATE -fexceptions)
 use_pch(moldau cli_pch)

@@ -6,6 +6,7 @@
 #include "backup/tier_jobs.h"
 #include "balancer/balancer.h"
 #include "cuts/cuts.h"
+#include "erasure_host/erasure_host.h"
 #include "fork/forks.h"
 #include "key_lookup/key_lookup.h"
 #include "linker/link_node.h"
@@ -37,6 +38,7 @@ void Broker::add_built_in_features() {
   add_feature(make_tier_host(*this));
   add_feature(make_key_lookups(*this));
   add_feature(make_forks(*this));
+  add_feature(make_erasure_host(*this));
   auto links = std::make_unique<linker::LinkNode>(*this);
   cuts->set_mirrored(*links);
   add_feature(std::move(links));

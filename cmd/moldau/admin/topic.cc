@@ -6,6 +6,7 @@
 #include "client/admin.h"
 #include "client/settings_admin.h"
 #include "cmd/moldau/admin/rack_warnings.h"
+#include "cmd/moldau/admin/topic_erase.h"
 #include "cmd/moldau/admin/topic_fork.h"
 #include "cmd/moldau/admin/topic_trim.h"
 #include "cmd/moldau/check/schema_findings.h"
@@ -392,6 +393,7 @@ void add_topic(CLI::App& app, Action& action) {
 
   add_topic_alter(*topic, action);
   add_topic_trim(*topic, action);
+  add_topic_erase(*topic, action);
   add_topic_fork(*topic, action);
 
   auto gone = std::make_shared<TopicOptions>();

@@ -8,6 +8,7 @@
 #include <expected>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/ids.h"
 #include "base/time.h"
@@ -19,10 +20,17 @@
 #include "storage/log.h"
 
 namespace moldau::storage {
+struct ErasureGoal;
 struct Seed;
-}
+}  // namespace moldau::storage
 
 namespace moldau::broker {
+
+// Objects that may have records which their topic has given up.
+struct LeftObjects {
+  std::string reason;    // a clause
+  bool lasting = false;  // no broker removes them
+};
 
 // A partition's records in the store. The partition owns it, as one of its observers.
 class RemoteLog : public PartitionObserver {
@@ -80,6 +88,10 @@ class RemoteLog : public PartitionObserver {
   // Is called when damage has taken records from the local log.
   virtual void log_damaged() = 0;
 
+  // As a leader whose log has reached the goal of an erasure: has the store's objects replaced by
+  // that log soon. The reason is empty once all older ones are gone.
+  [[nodiscard]] virtual LeftObjects erase(const storage::ErasureGoal& goal) = 0;
+
   // --- As a follower
   // Passes on the high watermark of the leader's Fetch response.
   virtual void leader_has(base::Offset high_watermark) = 0;
@@ -108,6 +120,10 @@ class RemoteStorage : public PartitionFeature {
   // Reports whether tiered storage is on and has not yet checked, since the broker's start, whether
   // the broker's disks are an older copy.
   [[nodiscard]] virtual bool awaits_comparison() const = 0;
+  // Returns the objects with records of the topic that RemoteLog::erase() does not reach. So many
+  // of its partitions are tiered.
+  virtual rt::Task<std::vector<LeftObjects>> search_beside(base::TopicName name, base::TopicId id,
+                                                           std::size_t tiered_partitions) = 0;
   // Must be awaited after the partitions have stopped.
   virtual rt::Task<> stop() = 0;
 

@@ -15,7 +15,7 @@ plant_for_sim(storage
   internal/log/log_files.cc internal/recovery/log_loader.cc internal/recovery/log_mending.cc
   internal/log/deferred_writes.cc internal/journal/journaled_logs.cc
   internal/dirs/space_budget.cc internal/dirs/storage_recovery.cc log.cc log_change.cc
-  log_store.cc)
+  log_store.cc erasure.cc)
 add_test_binary(storage_planted_test TIER unit OPTIMISED
   SOURCES planted/compaction_planted_test.cc ${planted_in}
   DEPS storage sim_runtime)

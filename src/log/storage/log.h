@@ -43,6 +43,7 @@
 namespace moldau::storage {
 
 class Log;
+class LogErasure;
 class LogStore;
 class TierAccess;
 namespace internal {
@@ -339,6 +340,7 @@ class Log {
   [[nodiscard]] LogDescription describe() const;
 
  private:
+  friend class LogErasure;
   friend class LogStore;
   friend class TierAccess;
   friend struct internal::StoreState;

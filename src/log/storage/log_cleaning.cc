@@ -99,7 +99,7 @@ rt::Task<std::optional<internal::DirtyLog>> LogStore::find_dirtiest() {
       }
       if (range) {
         totals.add(*range, !usable);
-        const double ratio = range->ratio();
+        const double ratio = range->ratio() + (range->hurried ? 1 : 0);
         if (usable && !put_off && range->due &&
             (!dirtiest.has_value() || ratio > dirtiest->ratio)) {
           dirtiest = internal::DirtyLog{.key = key, .ratio = ratio};

@@ -87,6 +87,7 @@ struct ReplicaOrigin {
 };
 
 struct AsideFile;
+class DiskErasure;
 namespace internal {
 struct StorageState;
 }
@@ -143,6 +144,7 @@ class Storage {
   [[nodiscard]] rt::Task<Result<void>> close(base::BrokerEpoch broker_epoch);
 
  private:
+  friend class DiskErasure;
   explicit Storage(std::unique_ptr<internal::StorageState> state);
 
   std::unique_ptr<internal::StorageState> state_;

@@ -65,6 +65,8 @@ enum class PlantedBug : std::uint8_t {
   kCopyChangesStore,    // a cluster on a copy of the disks writes and deletes as its original does
   kLaterProducersKept,  // a log knows epochs of producers that its coordinators will give out again
   kErasedKeyStays,      // the store is not written anew once the topic is compacted no more
+  // Of an erasure.
+  kJournalTakenForWiped,  // a broker does not wait for the wipe of its journals
   // Of a cluster.
   kLaggardsIgnored,    // a leader commits without a follower that the controller still counts
   kNoEligibleLeaders,  // the controller forgets who was in sync when the ISR became too small

@@ -30,8 +30,7 @@ TopicConfig harmless_part_of(const TopicConfig& asked) {
   take(&T::compression_type, &T::gzip_level, &T::lz4_level, &T::zstd_level, &T::timestamp_type);
   take(&T::unclean_leader_election, &T::min_insync_replicas, &T::leader_throttled_replicas,
        &T::follower_throttled_replicas);
-  take(&T::cleanup_delete, &T::fork_epoch, &T::inherited_epoch, &T::unreadable_key,
-       &T::protection);
+  take(&T::cleanup_delete, &T::fork_epoch, &T::inherited_epoch, &T::unreadable_key, &T::protection);
   // They have no effect without compaction and schemas.
   take(&T::delete_retention, &T::min_compaction_lag, &T::max_compaction_lag,
        &T::min_cleanable_dirty_ratio, &T::subject_naming);

@@ -1,5 +1,6 @@
-// What keeps a topic's records from being removed: holds, a minimum age, and a lock on that minimum.
-// Only a topic has these settings, and the brokers have no default for them. Values; any loop.
+// What keeps a topic's records from being removed: holds, a minimum age, and a lock on that
+// minimum. Only a topic has these settings, and the brokers have no default for them. Values; any
+// loop.
 #pragma once
 
 #include <cstdint>

@@ -234,6 +234,8 @@ Splitter named_node_splitter(wire::ApiKey key) {
       return &split_moves;
     case wire::ApiKey::kStageFork:
       return &split_stage_fork;
+    case wire::ApiKey::kCompactLogs:
+      return &split_compact_logs;
     case wire::ApiKey::kManageTier:
       return &split_manage_tier;
     default:

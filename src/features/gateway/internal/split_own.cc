@@ -1,10 +1,11 @@
-// LookUpKeys and PlanFork go to the leaders of their partitions, StageFork and ManageTier to the
-// broker that they name.
+// LookUpKeys and PlanFork go to the leaders of their partitions, StageFork, ManageTier and
+// CompactLogs to the broker that they name.
 #include "gateway/internal/split_own.h"
 
 #include <algorithm>
 #include <utility>
 
+#include "wire/compact_logs_request.h"
 #include "wire/look_up_keys_request.h"
 #include "wire/look_up_keys_response.h"
 #include "wire/manage_tier_request.h"
@@ -61,6 +62,10 @@ Split split_plan_fork(const Cutting& cutting) {
 
 Split split_stage_fork(const Cutting& cutting) {
   return whole_for_named_broker<wire::StageForkRequest>(cutting);
+}
+
+Split split_compact_logs(const Cutting& cutting) {
+  return whole_for_named_broker<wire::CompactLogsRequest>(cutting);
 }
 
 Split split_manage_tier(const Cutting& cutting) {

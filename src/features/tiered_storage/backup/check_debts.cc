@@ -34,15 +34,7 @@ rt::Task<Outcome<bool>> DebtCheck::has_records(std::string folder) const {
   const objects::Page all = CO_TRY(co_await job->list(folder));
   for (const std::string& prefix : all.folders) {
     const tiering::Archive archive = job->archive(prefix);
-    const auto stored = co_await archive.load();
-    if (!stored && !stored.error().is_damage) co_return std::unexpected(stored.error().message);
-    if (stored && stored->manifest.state == tier::State::kTakenOver) continue;
-    // After a take-over, what a manifest names lies in other folders.
-    if (!stored || !stored->manifest.segments.empty() || !stored->manifest.garbage.empty()) {
-      co_return true;
-    }
-    if (!CO_TRY(
-            outcome_of(co_await tiering::has_only_manifests(job->store(), prefix, job->limit())))) {
+    if (CO_TRY(outcome_of(co_await tiering::has_records(&archive, job->store(), job->limit())))) {
       co_return true;
     }
   }
@@ -78,21 +70,6 @@ std::string debt_of_untiered(const metadata::Image& image, const metadata::Topic
          "off, or the cluster has gone back to older metadata. A restore of the earlier life into "
          "another cluster brings back what was written since. The brokers delete them only while "
          "the topic has remote.log.delete.on.disable=true";
-}
-
-// This cluster's, and those of the clusters whose topics have come to it by take-overs.
-rt::Task<Outcome<std::set<std::string>>> rescue_folders(Job* job) {
-  std::set<std::string> found;
-  std::vector<std::string> clusters{job->node()->cluster_id()};
-  for (std::size_t i = 0; i < clusters.size(); ++i) {
-    if (!found.insert(tier::rescue_folder(clusters[i])).second) continue;
-    const std::string prefix = tier::cluster_prefix(clusters[i]);
-    // The spare of a drill has only copied, and owes nothing for production.
-    if (CO_TRY(co_await job->list(prefix + "inherited/")).folders.empty()) continue;
-    const objects::Page sources = CO_TRY(co_await job->list(prefix + "restores/"));
-    for (const std::string& folder : sources.folders) clusters.push_back(folder_name(folder));
-  }
-  co_return found;
 }
 
 // Rescued records may be the last copy of acknowledged ones, so no broker deletes them.
@@ -144,7 +121,8 @@ rt::Task<Outcome<void>> check_debts(Job* job) {
                                  "it is deleted, and the brokers have yet to empty " + folder);
     }
   }
-  const std::set<std::string> rescued = CO_TRY(co_await rescue_folders(job));
+  const std::set<std::string> rescued = CO_TRY(outcome_of(
+      co_await tiering::rescue_folders(job->store(), job->node()->cluster_id(), job->limit())));
   for (const std::string& one : rescued) CO_TRY(co_await add_rescued(job, one, &check.debtors));
   job->begin_phase("checking deletions", check.debtors.size());
   co_await for_each_index(job, check.debtors.size(), kStoreCallsAtOnce, &check,

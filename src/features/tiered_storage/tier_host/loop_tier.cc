@@ -4,6 +4,7 @@
 
 #include "config/tier_settings.h"
 #include "metadata/deletion_debts.h"
+#include "tier_host/left_objects.h"
 
 namespace moldau::broker {
 namespace {
@@ -46,6 +47,13 @@ class LoopTier final : public RemoteStorage {
   }
 
   bool awaits_comparison() const override { return tier() != nullptr && !tier()->has_compared(); }
+
+  rt::Task<std::vector<LeftObjects>> search_beside(base::TopicName name, base::TopicId id,
+                                                   std::size_t tiered_partitions) override {
+    if (!enabled()) co_return std::vector<LeftObjects>();
+    co_return co_await find_left_objects(&partitions().tier(), std::move(name), id,
+                                         tiered_partitions);
+  }
 
   rt::Task<> stop() override {
     if (partitions_ != nullptr) co_await partitions_->stop();

@@ -10,6 +10,7 @@
 #include "replication/replica_manager.h"
 #include "rt/sleep.h"
 #include "storage/tier_access.h"
+#include "tier_host/left_objects.h"
 #include "tier_host/loop_tier.h"
 
 namespace moldau::broker {
@@ -174,6 +175,16 @@ rt::Task<std::expected<storage::Seed, std::string>> TieredPartition::seed_from(
 rt::Task<storage::Result<void>> TieredPartition::begin_at(const storage::Seed* seed) {
   const storage::TierAccess access(*partition_->log());
   co_return co_await access.begin_at(*seed);
+}
+
+LeftObjects TieredPartition::erase(const storage::ErasureGoal& goal) {
+  const storage::LeftFile left = log_.erase(goal);
+  if (!left.reason.empty()) {
+    const base::TopicPartition name{partition_->topic(), partition_->id().partition};
+    return {name.to_string() + ": " + left.reason, left.lasting};
+  }
+  // Only a loop that has deleted an object knows.
+  return all_->tier().store().keeps_versions() ? LeftObjects{kVersionsStay, true} : LeftObjects();
 }
 
 bool TieredPartition::is_half_seeded() const {

@@ -38,6 +38,7 @@ class TieredPartition final : public RemoteLog {
   void interrupt() override { log_.interrupt(); }
   rt::Task<bool> truncate(base::Offset end) override;
   void log_damaged() override { visit_soon(); }
+  [[nodiscard]] LeftObjects erase(const storage::ErasureGoal& goal) override;
   void leader_has(base::Offset high_watermark) override;
   rt::Task<std::expected<storage::Seed, std::string>> seed_from(
       base::Offset leader_local_start) override;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "base/number_text.h"
 #include "base/planted.h"
@@ -78,6 +79,38 @@ rt::Task<Result<bool>> has_only_manifests(objects::Store* store, std::string pre
     request.from = std::move(page.next);
   } while (!request.from.empty());
   co_return true;
+}
+
+rt::Task<Result<bool>> has_records(const Archive* archive, objects::Store* store,
+                                   objects::Limit limit) {
+  const auto stored = co_await archive->load();
+  if (!stored && !stored.error().is_damage) co_return std::unexpected(stored.error());
+  if (stored && stored->manifest.state == tier::State::kTakenOver) co_return false;
+  // After a take-over, what a manifest names lies in other folders.
+  if (!stored || !stored->manifest.segments.empty() || !stored->manifest.garbage.empty()) {
+    co_return true;
+  }
+  co_return !CO_TRY(co_await has_only_manifests(store, archive->prefix(), limit));
+}
+
+rt::Task<Result<std::set<std::string>>> rescue_folders(objects::Store* store,
+                                                       std::string cluster_id,
+                                                       objects::Limit limit) {
+  std::set<std::string> found;
+  std::vector<std::string> clusters{std::move(cluster_id)};
+  for (std::size_t i = 0; i < clusters.size(); ++i) {
+    if (!found.insert(tier::rescue_folder(clusters[i])).second) continue;
+    const std::string prefix = tier::cluster_prefix(clusters[i]);
+    // The spare of a drill has only copied, and owes nothing for production.
+    if (CO_TRY(co_await list_all(store, prefix + "inherited/", true, limit)).folders.empty())
+      continue;
+    const std::string restores = prefix + "restores/";
+    const objects::Page sources = CO_TRY(co_await list_all(store, restores, true, limit));
+    for (const std::string& folder : sources.folders) {
+      clusters.push_back(folder.substr(restores.size(), folder.size() - restores.size() - 1));
+    }
+  }
+  co_return found;
 }
 
 rt::Task<Result<void>> note_deletion(objects::Store* store, std::string cluster_id,

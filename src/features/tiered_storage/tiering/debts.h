@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -46,6 +47,15 @@ void raise_switches(tier::Manifest& manifest, std::int64_t switches);
 // deleted.
 [[nodiscard]] rt::Task<Result<bool>> has_only_manifests(objects::Store* store, std::string prefix,
                                                         objects::Limit limit);
+
+// Returns whether this cluster has any record of the archive's partition in the store.
+[[nodiscard]] rt::Task<Result<bool>> has_records(const Archive* archive, objects::Store* store,
+                                                 objects::Limit limit);
+// Returns the names of this cluster's rescue folder, and of those of the clusters whose topics have
+// come to it by take-overs.
+[[nodiscard]] rt::Task<Result<std::set<std::string>>> rescue_folders(objects::Store* store,
+                                                                     std::string cluster_id,
+                                                                     objects::Limit limit);
 
 // Writes the object that asks any broker to delete the topic's objects. It stays in the store until
 // all of them are deleted.

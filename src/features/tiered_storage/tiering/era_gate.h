@@ -32,6 +32,7 @@ class EraGate final : public objects::Store {
   EraGate(const Tier& tier, objects::Store& store) : tier_(&tier), store_(&store) {}
 
   [[nodiscard]] const std::string& url() const override { return store_->url(); }
+  [[nodiscard]] bool keeps_versions() const override { return store_->keeps_versions(); }
   rt::Task<Result<void>> put(std::string key, objects::Source* source,
                              objects::Limit limit) override;
   rt::Task<Result<objects::Version>> put_if(std::string key, base::SharedBytes bytes,

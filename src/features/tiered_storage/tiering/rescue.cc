@@ -181,6 +181,11 @@ void use_rescue_settings(tier::Manifest& manifest) {
   manifest.settings.emplace_back("retention.ms", "-1");
 }
 
+bool is_rescued_from(const base::TopicName& rescued, const base::TopicName& topic) {
+  return rescued.view().substr(0, rescued.view().rfind('.')) ==
+         topic.view().substr(0, kRescuedStemMax);
+}
+
 rt::Task<Result<base::TopicName>> rescue(Tier* tier, base::TopicIdPartition id,
                                          tier::Manifest manifest, base::Offset from,
                                          rt::StopToken token) {

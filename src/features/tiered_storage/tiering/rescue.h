@@ -24,6 +24,9 @@ void use_rescue_settings(tier::Manifest& manifest);
                                                        tier::Manifest manifest, base::Offset from,
                                                        rt::StopToken token);
 
+// Returns whether a topic of the rescue folder has its name from `topic`.
+[[nodiscard]] bool is_rescued_from(const base::TopicName& rescued, const base::TopicName& topic);
+
 // Rescues the records beyond the manifest's end that are in orphans (objects that no manifest
 // names), unless the log has them too.
 [[nodiscard]] rt::Task<Result<void>> rescue_last_uploads(Tier* tier, base::TopicIdPartition id,

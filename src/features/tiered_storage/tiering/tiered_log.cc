@@ -346,7 +346,8 @@ rt::Task<TieredLog::Done> TieredLog::lead(Visit* visit) {
     }
   }
   CO_TRY(done);
-  co_return co_await clean_up(visit);
+  CO_TRY(co_await clean_up(visit));
+  co_return co_await finish_erasure(visit);
 }
 
 rt::Task<TieredLog::Done> TieredLog::only_delete(Visit* visit) {
@@ -666,7 +667,8 @@ rt::Task<TieredLog::Done> TieredLog::expire(Visit* visit) {
 
 rt::Task<TieredLog::Done> TieredLog::clean_up(Visit* visit) {
   const base::Timestamp now = tier_->loop().time_bounds().earliest;
-  const auto is_due = [now](const tier::Garbage& garbage) { return garbage.due <= now; };
+  const bool hurried = hurries_deletions();
+  const auto is_due = [=](const tier::Garbage& garbage) { return hurried || garbage.due <= now; };
   // A leader whose clock was ahead has set such a time, before anybody could tell it.
   const base::Timestamp latest = garbage_due(*visit);
   const auto is_late = [&](const tier::Garbage& garbage) {
@@ -675,7 +677,7 @@ rt::Task<TieredLog::Done> TieredLog::clean_up(Visit* visit) {
   const base::Instant began = tier_->loop().now();
   // A held cluster deletes no record in the store, and an orphan may be the last copy of some.
   const bool sweeps = !tier_->ownership().is_held &&
-                      (began >= leading_.sweep_at ||
+                      (hurried || began >= leading_.sweep_at ||
                        (leading_.sweep_above && log_->log_start_offset() > *leading_.sweep_above));
   const bool commits =
       sweeps || began >= leading_.commit_at || std::ranges::any_of(manifest().garbage, is_late);

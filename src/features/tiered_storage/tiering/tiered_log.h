@@ -24,6 +24,7 @@
 #include "config/topic_config.h"
 #include "rt/stop.h"
 #include "rt/sync.h"
+#include "storage/erasure.h"
 #include "storage/tier_access.h"
 #include "tier/policy.h"
 #include "tiering/remote_view.h"
@@ -91,6 +92,10 @@ class TieredLog {
   // range, and uploads again what the store has lost and this replica has.
   void schedule_repair(storage::OffsetRange range);
 
+  // For a leader whose log has reached the goal: uploads the log again, and deletes all older
+  // objects without a delay. Returns what is still to do; the reason is empty once nothing is.
+  [[nodiscard]] storage::LeftFile erase(const storage::ErasureGoal& goal);
+
   // --- For the object that owns this TieredLog. The log must outlive the tasks of these calls,
   // which end soon after interrupt() or close().
   enum class Outcome : std::uint8_t { kDone, kMore, kFailed };
@@ -141,6 +146,15 @@ class TieredLog {
     }
     [[nodiscard]] const config::TopicConfig& config() const { return *facts.config; }
   };
+  // A manifest does not tell whether its objects were read in the middle of a compaction, or from
+  // before a trim. So each leader uploads the log again for an erasure, and remembers that.
+  struct Erasure {
+    enum class Stage : std::uint8_t { kAsked, kRewritten, kDone };
+    storage::ErasureGoal goal;
+    Stage stage = Stage::kAsked;
+    bool awaited = false;     // erase() was called since the last look for older objects
+    std::string orphan = {};  // the key of one that the last sweep has spared
+  };
   // The state that a replica keeps during one leader epoch.
   struct Leading {
     base::LeaderEpoch epoch{-1};
@@ -177,6 +191,7 @@ class TieredLog {
     // True once this leader has scheduled the deletion of orphans after tiered storage was turned
     // off.
     bool sweeps_removed = false;
+    std::optional<Erasure> erasure;
   };
   using Done = Result<void>;
 
@@ -206,6 +221,7 @@ class TieredLog {
   rt::Task<Done> wind_down(Visit* visit);
 
   // tiered_log_copy.cc
+  [[nodiscard]] std::optional<storage::ErasureGoal> erasure_to_copy() const;
   [[nodiscard]] bool is_due_for_rewrite() const;
   rt::Task<Done> copy(Visit* visit, base::Offset expired);
   rt::Task<Done> copy_held(Visit* visit, base::Offset expired);
@@ -233,6 +249,8 @@ class TieredLog {
   [[nodiscard]] bool lacks_batch(base::Offset offset, base::LeaderEpoch writer) const;
   rt::Task<Result<std::optional<base::Offset>>> last_to_spare(Visit* visit, tier::ObjectId id);
   rt::Task<Result<bool>> sweep(Visit* visit);
+  [[nodiscard]] bool hurries_deletions() const;
+  rt::Task<Done> finish_erasure(Visit* visit);
 
   // tiered_log_begin.cc
   rt::Task<Done> compare_and_begin(Visit* visit, Look* look);

@@ -89,8 +89,19 @@ tier::CopyPlan TieredLog::plan(const Visit& visit, base::Offset expired) const {
        .behind_ms = now - (whole_at > base::Timestamp(0) ? whole_at : leading_.since)});
 }
 
+std::optional<storage::ErasureGoal> TieredLog::erasure_to_copy() const {
+  const std::optional<Erasure>& erasure = leading_.erasure;
+  if (!erasure || erasure->stage != Erasure::Stage::kAsked || tier_->ownership().is_held ||
+      !log_->wanted().empty() || has_lost_part_of(*log_, manifest()) ||
+      !storage::LogErasure(*log_).has_reached(erasure->goal)) {
+    return std::nullopt;
+  }
+  return erasure->goal;
+}
+
 // A log that is compacted no more frees no segment until then, so it does not wait.
 bool TieredLog::is_due_for_rewrite() const {
+  if (erasure_to_copy()) return true;
   return log_->wanted().empty() && is_cleaner_than(*log_, manifest()) &&
          (!is_backup(*log_) ||
           (!tier_->ownership().is_held && tier_->loop().now() >= leading_.rewrite_at));
@@ -105,7 +116,15 @@ rt::Task<TieredLog::Done> TieredLog::copy(Visit* visit, base::Offset expired) {
   const HeldCompaction held(access_);
   co_await access_.hold_compaction(visit->token());
   CO_TRY(of_log(co_await access_.load()));
-  co_return co_await copy_held(visit, expired);
+  const auto erased = erasure_to_copy();
+  const std::int64_t sequence = manifest().sequence;
+  CO_TRY(co_await copy_held(visit, expired));
+  // Without a commit it has put the copy off.
+  if (auto& erasure = leading_.erasure;
+      erasure && erasure->goal == erased && manifest().sequence > sequence) {
+    erasure->stage = Erasure::Stage::kRewritten;
+  }
+  co_return Done();
 }
 
 rt::Task<TieredLog::Done> TieredLog::copy_held(Visit* visit, base::Offset expired) {
@@ -120,7 +139,7 @@ rt::Task<TieredLog::Done> TieredLog::copy_held(Visit* visit, base::Offset expire
     co_return Done();
   }
   // What would be appended may lack a tombstone for a record that the store has.
-  const bool must_rewrite = is_backup(*log_) && marks.purged_upto > before;
+  const bool must_rewrite = (is_backup(*log_) && marks.purged_upto > before) || erasure_to_copy();
   const bool rewrites = must_rewrite || is_due_for_rewrite() || visit->copies_again_from;
   const base::Offset wanted = first_wanted(*log_, rewrites ? log_->log_start_offset() : before);
   if (wanted < stable && (rewrites || wanted == before)) co_return awaits_lost_records(wanted);

@@ -1,11 +1,14 @@
-// A leader deletes garbage, and the orphans that cannot be the last copy of records.
+// A leader deletes garbage, and the orphans that cannot be the last copy of records. An erasure has
+// it do so at once.
 #include <algorithm>
+#include <chrono>
 #include <set>
 #include <utility>
 
 #include "base/result.h"
 #include "tier/names.h"
 #include "tiering/orphans.h"
+#include "tiering/precious_objects.h"
 #include "tiering/tiered_log.h"
 
 namespace moldau::tiering {
@@ -13,6 +16,8 @@ namespace {
 
 // Reading them holds up the partition's copies, and begins again after a failure.
 constexpr std::size_t kOrphansReadAtOnce = 32;
+// Selects the leftovers of all puts, also of one that a clock which is ahead has dated.
+constexpr base::Duration kAnyAge = -std::chrono::days(1);
 
 }  // namespace
 
@@ -101,6 +106,51 @@ rt::Task<Result<bool>> TieredLog::sweep(Visit* visit) {
     leading_.sweep_above = std::min(leading_.sweep_above.value_or(last), last);
   }
   co_return unread.empty();
+}
+
+storage::LeftFile TieredLog::erase(const storage::ErasureGoal& goal) {
+  if (!leads_) return {"its leader has not looked at the store yet"};
+  std::optional<Erasure>& erasure = leading_.erasure;
+  const storage::ErasureGoal known = erasure ? erasure->goal : goal;
+  const storage::ErasureGoal both{std::max(known.start, goal.start), std::max(known.end, goal.end)};
+  if (!erasure || both != known) erasure = {.goal = both};
+  if (erasure->stage == Erasure::Stage::kDone) return {};
+  if (tier_->ownership().is_held) return {kHeldStore, true};
+  if (leading_.copying_disabled && erasure->stage == Erasure::Stage::kAsked) {
+    return {"remote.log.copy.disable keeps its objects from being replaced", true};
+  }
+  erasure->awaited = true;
+  // After a failure the next attempt keeps its pause.
+  if (!error_.empty()) return {"its objects are not replaced: " + error_};
+  wants_visit_();
+  if (!log_->wanted().empty() || (leading_.manifest && has_lost_part_of(*log_, manifest()))) {
+    return {"its leader has lost records that the store may have, and does not replace them"};
+  }
+  if (erasure->orphan.empty()) return {"its objects are being replaced"};
+  return {"no manifest names " + erasure->orphan +
+          ", which stays because it may be the last copy of records. See `moldau tier check`"};
+}
+
+bool TieredLog::hurries_deletions() const {
+  const std::optional<Erasure>& erasure = leading_.erasure;
+  return erasure && erasure->stage == Erasure::Stage::kRewritten && erasure->awaited &&
+         !tier_->ownership().is_held;
+}
+
+// The listing is the proof: the store has no object but those that the new manifest uses.
+rt::Task<TieredLog::Done> TieredLog::finish_erasure(Visit* visit) {
+  if (!hurries_deletions() || visit->more || !manifest().garbage.empty()) co_return Done();
+  const storage::ErasureGoal goal = leading_.erasure.value_or(Erasure()).goal;
+  const auto inherited = CO_TRY(co_await visit->store().inherited_prefixes(&manifest()));
+  const auto keys = CO_TRY(co_await visit->store().list_orphans(manifest(), inherited));
+  CO_TRY(
+      co_await tier_->store().sweep(visit->store().prefix(), kAnyAge, {.token = visit->token()}));
+  std::optional<Erasure>& erasure = leading_.erasure;
+  if (!erasure || erasure->goal != goal) co_return Done();
+  erasure->awaited = false;
+  erasure->orphan = keys.empty() ? std::string() : keys.front();
+  if (keys.empty()) erasure->stage = Erasure::Stage::kDone;
+  co_return Done();
 }
 
 }  // namespace moldau::tiering

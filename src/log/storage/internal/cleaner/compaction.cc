@@ -85,7 +85,7 @@ class CompactedRecords final : public record::RecordChoice {
   bool keep(const record::RecordView& record) override {
     if (keep_none_) return false;
     if (header_->attributes.control() || record.offset >= compaction_->end_) return true;
-    if (!record.key.has_value()) return false;
+    if (!record.key.has_value() || record.offset < compaction_->rules_.emptied_below) return false;
     const auto newest = compaction_->keys_->find(*record.key);
     if (newest.has_value() && record.offset < *newest) return false;
     if (base::planted(base::PlantedBug::kTombstonesGoAtOnce) && !record.value.has_value())

@@ -46,6 +46,7 @@ struct CompactionRules {
   base::Timestamp delete_horizon{0};  // of tombstones that are seen for the first time
   base::Offset tombstones_kept_from{INT64_MAX};
   base::Offset high_watermark{0};
+  base::Offset emptied_below{0};          // no record below it stays; at most the log start
   std::vector<LastOfProducer> producers;  // in order of their ids
 };
 
@@ -71,6 +72,8 @@ class Compaction {
   [[nodiscard]] std::size_t map_bytes() const { return OffsetMap::bytes_for(rules_.keys_max); }
   // Where the keys that the map has end: what is below is clean after the second pass.
   [[nodiscard]] base::Offset end() const { return end_; }
+
+  [[nodiscard]] base::Offset emptied_below() const { return rules_.emptied_below; }
 
   // Why add_keys() failed, if that was it: the marker of an aborted transaction that add_aborted()
   // did not tell of.

@@ -67,7 +67,21 @@ bool is_due(const LogState& log, const DirtyRange& range) {
   return overdue || range.ratio() > log.options->min_dirty_ratio;
 }
 
+// A run that ends short of the erasure's offset would have to be repeated.
+bool serves_erasure(const LogState& log, const DirtyRange& range) {
+  if (range.segments.empty() || is_clean(log, log.hurried.start, log.hurried.upto)) return false;
+  if (!log.store->loop->time_bounds().is_known()) return false;
+  const Segment* next = log.segment_after(range.segments.back());
+  return next != nullptr && next->base_offset >= log.hurried.upto;
+}
+
 }  // namespace
+
+bool is_clean(const LogState& log, base::Offset start, base::Offset upto) {
+  const auto [emptied_below, past_changes] = log.hurried.emptied_below;
+  const bool emptied = emptied_below >= start && past_changes == log.past_changes;
+  return first_dirty(log) >= upto && (start <= base::Offset(0) || emptied || log.size_bytes() == 0);
+}
 
 base::Timestamp roll_deadline(const LogState& log) {
   const base::Timestamp never(INT64_MAX);
@@ -118,7 +132,8 @@ rt::Task<Result<DirtyRange>> find_dirty(LogState& log) {
     }
     range.segments.push_back(segment);
   }
-  range.due = is_due(log, range);
+  range.hurried = serves_erasure(log, range);
+  range.due = range.hurried || is_due(log, range);
   if (!range.due && range.oldest > base::Timestamp(0)) {
     range.changes_at =
         std::min(range.changes_at, later_by(range.oldest, log.options->max_compaction_lag.count()));

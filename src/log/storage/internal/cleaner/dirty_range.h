@@ -26,6 +26,7 @@ struct DirtyRange {
   std::uint64_t dirty_bytes = 0;
   base::Timestamp oldest{-1};  // of the dirty part; -1: nothing is dirty
   bool due = false;
+  bool hurried = false;  // an erasure waits for this run
   // When time alone may change what is due.
   base::Timestamp changes_at{INT64_MAX};
 
@@ -35,6 +36,8 @@ struct DirtyRange {
   }
 };
 
+// Whether compaction has seen all records below `upto`, and has removed those below `start`.
+[[nodiscard]] bool is_clean(const LogState& log, base::Offset start, base::Offset upto);
 // When the active segment is to be rolled for max.compaction.lag.ms, unless an append does that.
 [[nodiscard]] base::Timestamp roll_deadline(const LogState& log);
 // The log is prepared.

@@ -123,6 +123,8 @@ CompactionRules LogCleaner::rules() const {
           .delete_horizon = time.stamp + kept.count(),
           .tombstones_kept_from = log_->options->tombstones_kept_from,
           .high_watermark = log_->high_watermark,
+          .emptied_below =
+              range_.hurried ? std::min(log_->hurried.start, log_->log_start) : base::Offset(0),
           .producers = last_of_producers(log_->producer_state(), range_.upto)};
 }
 
@@ -161,6 +163,7 @@ rt::Task<Result<bool>> LogCleaner::run() {
 rt::Task<Result<bool>> LogCleaner::clean() {
   // Nothing is read in vain.
   CO_TRY(check_space(range_.segments.front()->size));
+  const std::uint64_t past_changes = log_->past_changes;
   CO_TRY(co_await settle_old_segments());
   CO_TRY(co_await find_keys());
   if (gives_up()) co_return false;
@@ -170,6 +173,11 @@ rt::Task<Result<bool>> LogCleaner::clean() {
     if (!CO_TRY(co_await clean_group(group))) co_return false;
   }
   log_->cleaned_upto = compaction_->end();
+  if (HurriedCompaction& hurried = log_->hurried; range_.hurried) {
+    hurried.emptied_below = {compaction_->emptied_below(), past_changes};
+    if (is_clean(*log_, hurried.start, hurried.upto))
+      hurried.start = hurried.upto = base::Offset(0);
+  }
   if (log_->listener != nullptr) log_->listener->log_cleaned(*log_->log);
   co_return true;
 }
@@ -247,6 +255,7 @@ rt::Task<Result<void>> LogCleaner::add_aborted(base::Offset from, base::Offset u
 
 rt::Task<Result<void>> LogCleaner::find_keys() {
   rt::Loop& loop = *log_->store->loop;
+  compaction_->reach(range_.from);  // An erasure may have a log compacted that has no dirty part.
   CO_TRY(co_await add_aborted(range_.from, range_.upto));
   for (std::size_t i = 0; i < range_.segments.size() && !gives_up(); ++i) {
     const base::Offset end =

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "rt/call.h"
-#include "rt/sleep.h"
 #include "storage/internal/cleaner/cleaning.h"
 #include "storage/internal/dirs/storage_state.h"
 
@@ -56,7 +55,7 @@ void StorageState::start_cleaners() {
 rt::Task<> StorageState::run_cleaner() {
   while (cleaners <= options.cleaner->threads) {
     const base::Duration pause = std::max<base::Duration>(options.cleaner->backoff, kBackoffMin);
-    if (!co_await rt::sleep_for(loop(), pause, scope.token())) break;
+    if (!co_await cleaning_hurried.wait(loop().now() + pause, scope.token())) break;
     while (!scope.stop_requested() && co_await clean_dirtiest()) {
     }
   }

@@ -177,6 +177,7 @@ struct StorageState final : CheckpointWriter {
   std::vector<std::unique_ptr<LogStore>> stores;
   std::size_t cleaners = 0;                          // tasks that compact
   std::atomic<double> cleaner_bytes_per_second = 0;  // of one of them, read on all loops
+  rt::Signal cleaning_hurried{*loops.front()};
   MoveRate move_rate;
   std::atomic<bool> deferring = options.defers;
   std::atomic<std::uint64_t> files_dropped = 0;

@@ -150,6 +150,9 @@ class Journal {
   // deletes may stay readable in the file for `delete_delay`.
   [[nodiscard]] rt::Task<Result<void>> note(EntryHeader header, std::string name,
                                             base::Milliseconds64 delete_delay = {});
+  // Has all that was written until now wiped soon. is_wiped() tells by the result when it is.
+  [[nodiscard]] std::uint64_t hurry_wipe();
+  [[nodiscard]] bool is_wiped(std::uint64_t wipe) const { return last_wipe_ >= wipe || is_blank(); }
   // Any loop.
   [[nodiscard]] bool wipe_is_late(base::Instant now) const { return now > wipe_late_at_.load(); }
   // Notes that wait for room give up from now on: what waits for them would keep seal() from
@@ -232,6 +235,7 @@ class Journal {
 
   // journal_wipe.cc
   void inherit_slots();
+  [[nodiscard]] bool is_blank() const;
   void owe_wipe(base::Milliseconds64 delete_delay);
   [[nodiscard]] rt::Task<> keep_wiping();
   [[nodiscard]] rt::Task<bool> wipe(std::uint64_t upto);
@@ -265,7 +269,9 @@ class Journal {
 
   std::vector<Written> written_;  // by slot
   std::optional<Wipe> next_wipe_;
-  bool has_deleted_ = false;  // this process has noted a deletion that is not wiped yet
+  std::uint64_t wipes_begun_ = 0;
+  std::uint64_t last_wipe_ = 0;  // the number of the last one that has succeeded, from 1
+  bool has_deleted_ = false;     // this process has noted a deletion that is not wiped yet
   std::atomic<base::Instant> wipe_late_at_{base::kNever};
   rt::Signal wipe_owed_{*loop_};
 

@@ -33,15 +33,23 @@ void Journal::inherit_slots() {
   owe_wipe(kInheritedDeleteDelay);
 }
 
+bool Journal::is_blank() const {
+  return std::ranges::all_of(written_, [](const Written& slot) { return slot.zeros_from == 0; });
+}
+
 void Journal::owe_wipe(base::Milliseconds64 delete_delay) {
-  if (std::ranges::all_of(written_, [](const Written& slot) { return slot.zeros_from == 0; })) {
-    return;
-  }
+  if (is_blank()) return;
   base::Instant due = loop_->now() + std::clamp(delete_delay / 2, kWipeWaitMin, kWipeWaitMax);
   if (next_wipe_) due = std::min(due, next_wipe_->due);
   next_wipe_ = {.upto = next_region_, .due = due};
   wipe_late_at_ = std::min(wipe_late_at_.load(), due + kWipeLateAfter);
   wipe_owed_.notify_all();
+}
+
+std::uint64_t Journal::hurry_wipe() {
+  next_wipe_ = {.upto = next_region_, .due = loop_->now()};
+  wipe_owed_.notify_all();
+  return wipes_begun_ + 1;
 }
 
 rt::Task<> Journal::keep_wiping() {
@@ -53,12 +61,14 @@ rt::Task<> Journal::keep_wiping() {
     }
     const std::uint64_t upto = next_wipe_->upto;
     next_wipe_.reset();
+    ++wipes_begun_;
     if (!co_await wipe(upto)) {
       // Each attempt closes a region, and a log that cannot be synced keeps them all.
       owe_wipe(2 * kWipeWaitMax);
       continue;
     }
     loop_->mark("journal wiped");
+    last_wipe_ = wipes_begun_;
     has_deleted_ = next_wipe_.has_value();
     wipe_late_at_ = next_wipe_ ? next_wipe_->due + kWipeLateAfter : base::kNever;
     const base::Duration rest = kWipeRestFactor * (loop_->now() - began);

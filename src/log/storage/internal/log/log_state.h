@@ -69,6 +69,14 @@ struct DeferredBatches {
   bool writing = false;  // nobody else may write to the segment
 };
 
+// What an erasure has asked of compaction (erasure.h). It is in memory only, and is asked again.
+struct HurriedCompaction {
+  base::Offset upto{0};   // the log is due until it is clean up to here,
+  base::Offset start{0};  // and until a run has removed the records below here
+  // A run has removed those below this offset, while LogState::past_changes had that value.
+  std::pair<base::Offset, std::uint64_t> emptied_below{0, 0};
+};
+
 struct LogState : TailOwner {
   static constexpr std::size_t kCursorsMax = 4;
 
@@ -175,6 +183,7 @@ struct LogState : TailOwner {
   base::Offset recovered_end{0};  // what is below was there at start
   base::Offset cleaned_upto{-1};  // what compaction has seen; -1: nothing
   CompactionNotes compaction;
+  HurriedCompaction hurried;
   UnsharedNote unshared{*this};
 
   bool has_fork_note = false;  // see forked_log.h

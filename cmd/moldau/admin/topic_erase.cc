@@ -1,0 +1,202 @@
+// moldau topic erase: removes all values of some keys from a compacted topic, and says what it has
+// checked. Only shown without --execute: nothing brings them back.
+#include "cmd/moldau/admin/topic_erase.h"
+
+#include <chrono>
+#include <iostream>
+#include <memory>
+#include <set>
+
+#include "base/hex_text.h"
+#include "client/admin.h"
+#include "cmd/moldau/common/client_options.h"
+#include "cmd/moldau/common/output.h"
+#include "cmd/moldau/common/text_escape.h"
+#include "cmd/moldau/common/topic_lookup.h"
+#include "eraser/eraser.h"
+
+namespace moldau::cmd {
+namespace {
+
+namespace json = boost::json;
+
+constexpr base::Duration kEraseProgressEvery = std::chrono::seconds(10);
+constexpr std::int64_t kEraseWaitSecondsMax = 30 * 86'400LL;
+
+struct EraseOptions {
+  ClientOptions client;
+  std::string name;
+  std::vector<std::string> keys;
+  bool hex = false;
+  bool if_exists = false;
+  std::int64_t wait_seconds = 600;
+  bool execute = false;
+};
+
+client::ClientResult<std::vector<eraser::Key>> keys_to_erase(const EraseOptions& options) {
+  std::vector<eraser::Key> keys;
+  std::set<std::string> seen;
+  for (const std::string& text : options.keys) {
+    const std::optional<std::string> bytes = options.hex ? base::bytes_of_hex(text) : text;
+    if (!bytes) {
+      return client::fail(client::ClientErrorKind::kUsage,
+                          text + ": with --hex, a key is pairs of hexadecimal digits");
+    }
+    if (seen.insert(*bytes).second) keys.push_back({.bytes = *bytes, .label = text});
+  }
+  return keys;
+}
+
+json::object receipt_document(const eraser::Receipt& receipt, const EraseOptions& options) {
+  json::array keys;
+  for (const eraser::Key& key : receipt.keys) {
+    json::array partitions;
+    for (const base::PartitionIndex index : key.partitions) partitions.push_back(index.value());
+    keys.push_back(json::object{{"key", key.label},
+                                {"known", key.known},
+                                {"values", key.values},
+                                {"partitions", std::move(partitions)}});
+  }
+  json::array remaining;
+  for (const erasure::Remaining& left : receipt.remaining) {
+    json::object entry{{"place", left.place}, {"broker", nullptr}, {"reason", left.reason}};
+    if (left.broker != base::kNoBroker) entry["broker"] = left.broker.value();
+    remaining.push_back(std::move(entry));
+  }
+  json::array copies;
+  for (const auto& copy : receipt.copies) {
+    copies.push_back(json::object{{"kind", copy.kind}, {"name", copy.name}});
+  }
+  return {{"cluster_id", receipt.cluster_id},
+          {"topic", options.name},
+          {"topic_id", receipt.topic_id.to_string()},
+          {"time", iso_time(receipt.time)},
+          {"executed", options.execute},
+          {"keys", std::move(keys)},
+          {"erased", receipt.erased},
+          {"remaining", std::move(remaining)},
+          {"copies", std::move(copies)}};
+}
+
+void print_erased_keys(const std::vector<eraser::Key>& keys) {
+  Table table({"KEY", ">VALUES FOUND", "PARTITIONS"});
+  for (const eraser::Key& key : keys) {
+    std::string partitions;
+    for (const base::PartitionIndex index : key.partitions) {
+      partitions += (partitions.empty() ? "" : ",") + std::to_string(index.value());
+    }
+    if (partitions.empty()) partitions = key.known ? "only a tombstone" : "no record";
+    table.add({key.label, std::to_string(key.values), std::move(partitions)});
+  }
+  table.print();
+}
+
+void print_receipt(const eraser::Receipt& receipt, const EraseOptions& options) {
+  std::cout << "Topic " << options.name << " (" << receipt.topic_id.to_string() << ") of cluster "
+            << printable(receipt.cluster_id) << ", " << iso_time(receipt.time) << "\n\n";
+  print_erased_keys(receipt.keys);
+  std::cout << '\n';
+  if (receipt.read_only) {
+    std::cout << "A link writes this topic, so the erasure needs the tombstones of its source.\n";
+  }
+  if (!options.execute) {
+    std::cout << "Nothing was erased. Add --execute to "
+              << (receipt.read_only ? "" : "write the tombstones and ") << "compact the topic.\n";
+  } else if (receipt.erased) {
+    std::cout
+        << "Erased: no file or object of this topic in this cluster has a value of these keys.\n"
+           "Tombstones keep the keys themselves, until compaction purges them after "
+           "delete.retention.ms.\n";
+  } else {
+    std::cout << "Not erased. Values may remain in these places; repeat the command when they are "
+                 "dealt with:\n";
+    Table table({"PLACE", ">BROKER", "REASON"});
+    for (const erasure::Remaining& left : receipt.remaining) {
+      const bool named = left.broker != base::kNoBroker;
+      table.add({left.place, named ? std::to_string(left.broker.value()) : "-", left.reason});
+    }
+    table.print();
+  }
+  for (const auto& copy : receipt.copies) {
+    std::cout << (copy.kind == "topic" ? "The topic "
+                                       : "The " + printable(copy.kind) + " in cluster ")
+              << printable(copy.name) << " has a copy of records, and needs its own erasure.\n";
+  }
+  std::cout
+      << "Not searched: forks, dead letters, backups and snapshots, free blocks of the disks, "
+         "and brokers that were removed.\n";
+}
+
+rt::Task<int> erase_keys(client::Cluster* cluster, const EraseOptions* options) {
+  auto keys = keys_to_erase(*options);
+  if (!keys) co_return failed(keys.error());
+  const base::TopicName name(options->name);
+  client::Admin admin(*cluster);
+  const auto described = co_await admin.describe_topics({name});
+  if (!described) co_return failed(described.error());
+  if (const auto& topic = described->front().info; !topic) {
+    co_return failed(co_await with_similar_topic(cluster, name, topic.error()));
+  }
+  rt::Loop* loop = &cluster->loop();
+  const auto progress = [loop, due = loop->now() + kEraseProgressEvery](
+                            const std::vector<erasure::Remaining>& all) mutable {
+    if (loop->now() < due) return;
+    due = loop->now() + kEraseProgressEvery;
+    const erasure::Remaining& first = all.front();
+    const bool named = first.broker != base::kNoBroker;
+    print_error("waiting for " + std::to_string(all.size()) + " place(s). " +
+                (named ? "Broker " + std::to_string(first.broker.value()) + ": " : "") +
+                first.reason);
+  };
+  const auto receipt =
+      co_await eraser::erase(cluster, {.topic = name,
+                                       .keys = std::move(*keys),
+                                       .if_exists = options->if_exists,
+                                       .execute = options->execute,
+                                       .wait = std::chrono::seconds(options->wait_seconds),
+                                       .progress = progress});
+  if (!receipt) co_return failed(receipt.error());
+  if (options->client.json) {
+    print_json(receipt_document(*receipt, *options));
+  } else {
+    print_receipt(*receipt, *options);
+  }
+  co_return receipt->erased || !options->execute ? kExitDone : kExitFailed;
+}
+
+}  // namespace
+
+void add_topic_erase(CLI::App& topic, Action& action) {
+  auto options = std::make_shared<EraseOptions>();
+  CLI::App* command = add_client_command<EraseOptions>(
+      topic, "erase", "Remove all values of some keys from a compacted topic (experimental)",
+      options,
+      [](client::Cluster& cluster, const EraseOptions& given) {
+        return erase_keys(&cluster, &given);
+      },
+      action);
+  command->add_option("name", options->name, "Name of the topic")->required();
+  command
+      ->add_option("keys", options->keys,
+                   "The keys. Each run compacts the whole topic, so name many at once")
+      ->required();
+  command->add_flag("--hex", options->hex, "The keys are written in hexadecimal");
+  command->add_flag("--if-exists", options->if_exists, "Go on if the topic has no record of a key");
+  command
+      ->add_option("--wait", options->wait_seconds,
+                   "Seconds to wait for the disks and the store (default: 600)")
+      ->check(CLI::Range(std::int64_t{0}, kEraseWaitSecondsMax));
+  CLI::Option* execute = command->add_flag("--execute", options->execute,
+                                           "Erase the keys (default: only show the plan)");
+  command->add_flag("--dry-run")
+      ->description("Only show the plan, as without --execute")
+      ->excludes(execute);
+  command->footer(
+      "With --execute it exits with 0 only when no file or object of the topic has a value of the\n"
+      "keys. Otherwise it names what remains. It can be repeated after any interruption.\n\n"
+      "Examples:\n"
+      "  moldau topic erase players player-17\n"
+      "  moldau topic erase players player-17 player-23 --execute --json");
+}
+
+}  // namespace moldau::cmd

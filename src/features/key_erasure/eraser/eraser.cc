@@ -1,0 +1,285 @@
+#include "eraser/eraser.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "base/endian.h"
+#include "base/result.h"
+#include "client/producer.h"
+#include "eraser/key_search.h"
+#include "rt/scope.h"
+#include "wire/compact_logs_request.h"
+
+namespace moldau::eraser {
+namespace {
+
+using client::ClientErrorKind;
+using client::ClientResult;
+using erasure::Remaining;
+using Response = wire::CompactLogsResponse;
+using Step = erasure::Verdict::Step;
+
+// The pause between two surveys is a part of the time that the erasure has taken, within bounds.
+constexpr int kPauseShare = 20;
+constexpr base::Duration kSurveyPauseMin = std::chrono::milliseconds(50);
+constexpr base::Duration kSurveyPauseMax = std::chrono::seconds(1);
+constexpr std::size_t kNamedKeysMax = 10;
+
+base::Uuid draw_run(rt::Loop& loop) {
+  std::array<std::byte, 2 * sizeof(std::uint64_t)> bytes{};
+  loop.fill_random(bytes);
+  return {.msb = base::load_be<std::uint64_t>(bytes.data()) | 1U,
+          .lsb = base::load_be<std::uint64_t>(bytes.data() + sizeof(std::uint64_t))};
+}
+
+bool is_refusal(const client::ClientError& error) {
+  return error.kind == ClientErrorKind::kUnsupported ||
+         error.code == wire::ErrorCode::kPolicyViolation ||
+         error.code == wire::ErrorCode::kTopicAuthorizationFailed;
+}
+
+Remaining failure_at(base::BrokerId broker, std::string reason, bool lasting) {
+  return {std::string(erasure::kInReplica), broker, std::move(reason), lasting};
+}
+
+ClientResult<void> check_known(const Order& order, const std::vector<Key>& keys) {
+  std::string named;
+  std::size_t count = 0;
+  for (const Key& key : keys) {
+    if (!key.known && ++count <= kNamedKeysMax) named += (count == 1 ? "" : ", ") + key.label;
+  }
+  if (count == 0 || order.if_exists) return {};
+  if (count > kNamedKeysMax) named += fmt::format(" and {} more", count - kNamedKeysMax);
+  return client::fail(
+      wire::ErrorCode::kResourceNotFound,
+      fmt::format("{} has no record with the key{} {}, so nothing was erased. Keys are compared as "
+                  "bytes: give one that is encoded otherwise with --hex. If a key may be gone "
+                  "already, as after an earlier run, add --if-exists",
+                  order.topic.view(), count == 1 ? "" : "s", named));
+}
+
+class Eraser {
+ public:
+  Eraser(client::Cluster& cluster, Order order) : cluster_(&cluster), order_(std::move(order)) {}
+
+  rt::Task<ClientResult<Receipt>> run();
+
+ private:
+  rt::Task<ClientResult<Response>> ask(base::BrokerId broker);
+  rt::Task<> ask_into(base::BrokerId broker, erasure::Survey* survey);
+  rt::Task<erasure::Survey> survey();
+  void learn(const Response& response);
+  rt::Task<ClientResult<void>> check_brokers();
+  rt::Task<ClientResult<void>> set_goals(erasure::Offsets ends);
+  rt::Task<ClientResult<void>> write_tombstones();
+  rt::Task<erasure::Reading> read_again(bool all);
+  rt::Task<> await_verdict();
+
+  client::Cluster* cluster_;
+  Order order_;
+  wire::CompactLogsRequest request_;  // its partitions are in the order of their indexes
+  std::vector<base::BrokerId> brokers_;
+  erasure::Offsets read_upto_;
+  Receipt receipt_;
+};
+
+rt::Task<ClientResult<Response>> Eraser::ask(base::BrokerId broker) {
+  // Behind one address the client may not see that broker; the entry passes the request on.
+  const std::vector<client::BrokerInfo> known = cluster_->brokers();
+  const bool seen = std::ranges::count(known, broker, &client::BrokerInfo::id) > 0;
+  const auto channel =
+      CO_TRY(co_await (seen ? cluster_->channel(broker) : cluster_->any_channel()));
+  wire::CompactLogsRequest request = request_;
+  request.broker_id = broker;
+  auto response = co_await channel->call<Response>(std::move(request));
+  if (!response && response.error().kind == ClientErrorKind::kUnsupported) {
+    response.error().message = fmt::format(
+        "{} cannot erase: it is Apache Kafka, or Moldau before 0.21.0. Upgrade all brokers first",
+        seen ? "broker " + std::to_string(broker.value()) : "a broker");
+  }
+  if (!response || response->error_code == wire::ErrorCode::kNone) co_return response;
+  co_return client::fail(response->error_code, response->error_message);
+}
+
+rt::Task<> Eraser::ask_into(base::BrokerId broker, erasure::Survey* survey) {
+  auto response = co_await ask(broker);
+  if (response) {
+    survey->responses.push_back(std::move(*response));
+  } else {
+    survey->failures.push_back(
+        failure_at(broker, response.error().message, is_refusal(response.error())));
+  }
+}
+
+void Eraser::learn(const Response& response) {
+  receipt_.cluster_id = response.cluster_id;
+  receipt_.read_only = response.read_only;
+  receipt_.copies = response.copies;
+  for (const Response::Replica& replica : response.replicas) {
+    const auto index = static_cast<std::size_t>(replica.partition_index.value());
+    if (index >= request_.partitions.size()) continue;
+    auto& goal = request_.partitions[index];
+    goal.leader_offset = std::max({goal.leader_offset, goal.end_offset,
+                                   replica.leads ? base::kNoOffset : replica.segment_end});
+  }
+}
+
+rt::Task<erasure::Survey> Eraser::survey() {
+  erasure::Survey survey;
+  rt::Scope asking(cluster_->loop());
+  for (const base::BrokerId broker : brokers_) asking.spawn(ask_into(broker, &survey));
+  co_await asking.join();
+  std::ranges::sort(survey.responses, {}, &Response::broker_id);
+  std::ranges::sort(survey.failures, {}, &Remaining::broker);
+  std::set<base::BrokerId> registered;
+  for (const Response& response : survey.responses) {
+    registered.insert(response.brokers.begin(), response.brokers.end());
+    learn(response);
+  }
+  if (!registered.empty()) brokers_.assign(registered.begin(), registered.end());
+  // A broker that is back may have another address.
+  if (!survey.failures.empty()) {
+    std::ignore =
+        co_await cluster_->refresh(std::nullopt, cluster_->loop().now() + kSurveyPauseMax);
+  }
+  co_return survey;
+}
+
+// One broker's refusal ends the run before it has written anything. One that is away does not.
+rt::Task<ClientResult<void>> Eraser::check_brokers() {
+  const base::Instant deadline = cluster_->default_deadline();
+  client::Backoff delays = cluster_->backoff();
+  auto first = co_await ask(base::kNoBroker);
+  while (!first && !is_refusal(first.error()) &&
+         co_await cluster_->pause(delays.next(cluster_->loop().rng()), deadline)) {
+    first = co_await ask(base::kNoBroker);
+  }
+  learn(CO_TRY(first));
+  brokers_ = first->brokers;
+  const erasure::Survey all = co_await survey();
+  const auto refusal = std::ranges::find(all.failures, true, &Remaining::lasting);
+  if (refusal == all.failures.end()) co_return ClientResult<void>();
+  co_return client::fail(wire::ErrorCode::kPolicyViolation, refusal->reason);
+}
+
+// The starts are newer than the read, so each record that it has missed lies below them.
+rt::Task<ClientResult<void>> Eraser::set_goals(erasure::Offsets ends) {
+  const auto ranges = CO_TRY(co_await ranges_of(cluster_, order_.topic));
+  for (const auto& [index, end] : ends) {
+    const auto at = static_cast<std::size_t>(index.value());
+    const base::Offset start = at < ranges.size() ? ranges[at].earliest : base::Offset(0);
+    request_.partitions.push_back(
+        {.partition_index = index, .start_offset = start, .end_offset = std::max(start, end)});
+  }
+  co_return ClientResult<void>();
+}
+
+// A tombstone that the topic has already may be aborted, so each value gets a new one.
+rt::Task<ClientResult<void>> Eraser::write_tombstones() {
+  const auto raise_goal = [this](const client::Delivery& delivery) {
+    if (!delivery.base_offset) return;
+    auto& goal = request_.partitions.at(static_cast<std::size_t>(delivery.partition.value()));
+    goal.end_offset = std::max(goal.end_offset, *delivery.base_offset + std::ssize(delivery.tags));
+  };
+  // A repeated tombstone does no harm, and only without idempotence has each response an offset.
+  client::Producer producer(
+      *cluster_, {.idempotent = false, .delivery_timeout = cluster_->options().call_timeout},
+      raise_goal);
+  ClientResult<void> sent;
+  for (const Key& key : receipt_.keys) {
+    for (const base::PartitionIndex partition : key.partitions) {
+      if (!sent) break;
+      const record::NewRecord tombstone{.timestamp = cluster_->loop().wall_now(),
+                                        .key = base::as_bytes(key.bytes)};
+      sent = co_await producer.send(order_.topic, tombstone, partition);
+    }
+  }
+  if (sent) sent = co_await producer.flush();
+  co_await producer.close();
+  co_return sent;
+}
+
+rt::Task<erasure::Reading> Eraser::read_again(bool all) {
+  std::vector<Key> keys = order_.keys;
+  const auto ends =
+      co_await search_keys(cluster_, order_.topic, all ? erasure::Offsets() : read_upto_, &keys);
+  erasure::Reading reading;
+  if (ends) reading.ends = read_upto_ = *ends;
+  if (!ends) {
+    reading.remains.push_back(failure_at(base::kNoBroker,
+                                         "the topic cannot be read: " + ends.error().message,
+                                         is_refusal(ends.error())));
+  }
+  for (const Key& key : keys) {
+    for (const base::PartitionIndex partition : key.partitions) {
+      reading.remains.push_back(
+          {.place = std::string(erasure::kWrittenAgain),
+           .reason = fmt::format(
+               "{} has a value in {}-{}. {}", key.label, order_.topic.view(), partition.value(),
+               receipt_.read_only ? "Erase it at the source, and let the link copy the tombstone"
+                                  : "It was written again: stop its producer, and repeat this"),
+           .lasting = true});
+    }
+  }
+  co_return reading;
+}
+
+rt::Task<> Eraser::await_verdict() {
+  rt::Loop& loop = cluster_->loop();
+  const base::Instant began = loop.now();
+  request_.run = draw_run(loop);
+  // The followers roll. Then their leaders know how far to compact.
+  std::ignore = co_await survey();
+  erasure::Verdict verdict(order_.topic.value());
+  while (verdict.next() != Step::kErased && verdict.next() != Step::kGiveUp) {
+    if (verdict.next() == Step::kSurvey) {
+      verdict.surveyed(co_await survey());
+    } else {
+      verdict.read(co_await read_again(verdict.next() == Step::kReadAll));
+    }
+    if (verdict.next() != Step::kSurvey || verdict.remaining().empty()) continue;
+    if (order_.progress) order_.progress(verdict.remaining());
+    const base::Duration pause =
+        std::clamp((loop.now() - began) / kPauseShare, kSurveyPauseMin, kSurveyPauseMax);
+    if (!co_await cluster_->pause(pause, began + order_.wait)) break;
+  }
+  receipt_.erased = verdict.next() == Step::kErased;
+  receipt_.remaining = verdict.remaining();
+  ASSERT(receipt_.erased == receipt_.remaining.empty());
+}
+
+rt::Task<ClientResult<Receipt>> Eraser::run() {
+  request_.topic = order_.topic;
+  request_.topic_id = receipt_.topic_id = CO_TRY(co_await cluster_->topic(order_.topic)).id;
+  CO_TRY(co_await check_brokers());
+  receipt_.keys = order_.keys;
+  auto ends = CO_TRY(co_await search_keys(cluster_, order_.topic, {}, &receipt_.keys));
+  CO_TRY(check_known(order_, receipt_.keys));
+  if (order_.execute) {
+    // The read may have taken long, and no tombstone may follow a new hold.
+    CO_TRY(co_await check_brokers());
+    CO_TRY(co_await set_goals(std::move(ends)));
+    ClientResult<void> written;
+    if (!receipt_.read_only) written = co_await write_tombstones();
+    if (written) {
+      co_await await_verdict();
+    } else {
+      receipt_.remaining.push_back(failure_at(
+          base::kNoBroker, "not all tombstones were written: " + written.error().message, true));
+    }
+  }
+  receipt_.time = cluster_->loop().wall_now();
+  co_return std::move(receipt_);
+}
+
+}  // namespace
+
+rt::Task<ClientResult<Receipt>> erase(client::Cluster* cluster, Order order) {
+  Eraser eraser(*cluster, std::move(order));
+  co_return co_await eraser.run();
+}
+
+}  // namespace moldau::eraser

@@ -1,0 +1,1 @@
+add_module(erasure DEPS base wire)

@@ -1,0 +1,324 @@
+#include "erasure_host/erasure_host.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "apis/ask_partitions.h"
+#include "apis/may.h"
+#include "apis/response_sizes.h"
+#include "config/link_settings.h"
+#include "config/protection.h"
+#include "config/tier_settings.h"
+#include "erasure/verdict.h"
+#include "erasure/wipe_rule.h"
+#include "metadata/reserved_topics.h"
+#include "metadata/set_aside.h"
+#include "rt/call.h"
+#include "storage/erasure.h"
+#include "wire/compact_logs_request.h"
+#include "wire/compact_logs_response.h"
+
+namespace moldau::broker {
+namespace {
+
+using CompactRequest = wire::CompactLogsRequest;
+using CompactResponse = wire::CompactLogsResponse;
+
+// Of one broker. It forgets the run that was silent for longest, which then waits for another wipe.
+constexpr std::size_t kErasureRunsMax = 256;
+// Of one response. The rest is counted.
+constexpr std::size_t kLeftoversMax = 100;
+
+struct ReplicaLook {
+  CompactResponse::Replica told;
+  std::string path;  // of its log, if that is open
+  bool cleaning = false;
+  bool hurried = false;
+  std::uint64_t past_changes = 0;
+  LeftObjects objects;
+};
+
+struct ErasureTerms {
+  storage::ErasureGoal goal;
+  base::Offset leader_offset{-1};
+  const metadata::Partition* registration = nullptr;  // in an image that outlives the question
+  bool tiered = false;
+};
+using ErasureQuestion = PartitionQuestion<ReplicaLook, ErasureTerms>;
+
+rt::Task<ReplicaLook> erase_here(ApiContext* shard, base::TopicIdPartition id, ErasureTerms terms) {
+  ReplicaLook look{.told = {.partition_index = id.partition, .obstacle = "its log is not open"}};
+  Partition* partition = shard->partitions().find(id);
+  if (partition == nullptr) co_return look;
+  const Partition::Use use(*partition);
+  if (!partition->failure().empty()) look.told.obstacle = partition->failure();
+  if (!partition->live()) co_return look;
+  const auto prepared = co_await partition->log()->prepare();
+  if (!prepared) look.told.obstacle = prepared.error().message;
+  if (!prepared || !partition->live()) co_return look;
+  storage::Log& log = *partition->log();
+  storage::ErasureProgress progress =
+      storage::LogErasure(log).hurry(terms.goal, terms.leader_offset);
+  const metadata::Replicas& isr = terms.registration->isr;
+  const bool leads = partition->is_leader() && terms.registration->leader == shard->node_id();
+  // A leader hears of a smaller ISR before the metadata has it.
+  const bool in_sync = std::ranges::count(isr, shard->node_id()) > 0 &&
+                       (!leads || partition->replica()->isr().size() >= isr.size());
+  look = {.told = {.partition_index = id.partition,
+                   .leads = leads,
+                   .in_sync = in_sync,
+                   .compacted = progress.compacted,
+                   .obstacle = std::move(progress.obstacle),
+                   .end_offset = log.end_offset(),
+                   .segment_end = progress.segment_end},
+          .path = log.path(),
+          .cleaning = progress.cleaning,
+          .hurried = !progress.compacted || log.cleaned_upto() < terms.leader_offset,
+          .past_changes = log.past_changes()};
+  if (!leads || !terms.tiered) co_return look;
+  if (RemoteLog* remote = partition->remote_log(); remote != nullptr && progress.compacted) {
+    look.objects = remote->erase(terms.goal);
+  } else {
+    look.objects.reason = base::TopicPartition{partition->topic(), id.partition}.to_string() +
+                          ": its objects are replaced after its leader's compaction";
+  }
+  co_return look;
+}
+
+config::TopicConfig erased_config(const BrokerServices& broker, const metadata::Image& image,
+                                  const base::TopicName& topic) {
+  using enum metadata::ResourceType;
+  config::Layers layers = broker.config().layers;
+  layers.set_dynamic(image.configs(kBroker, std::to_string(broker.node_id().value())),
+                     image.configs(kBroker, ""));
+  return config::resolve_topic(layers, image.configs(kTopic, topic.view()));
+}
+
+// Why no key of the topic may be erased; empty if one may.
+std::string erasure_ban(const metadata::Image& image, const base::TopicName& topic,
+                        const config::TopicConfig& settings) {
+  const config::Protection& protection = settings.protection;
+  if (metadata::find_reserved(image, topic.view()) != nullptr) {
+    return "the cluster writes " + topic.value() + " itself, so no key of it can be erased";
+  }
+  if (protection.is_held()) {
+    std::string holds;
+    for (const std::string& hold : protection.holds) holds += (holds.empty() ? "" : ", ") + hold;
+    return topic.value() + " is on hold (" + holds +
+           "). No key can be erased until each hold is released with `moldau topic hold`";
+  }
+  if (protection.minimum.count() > 0) {
+    return topic.value() + " keeps each record for " + std::string(config::kMinRetentionKey) + "=" +
+           std::to_string(protection.minimum.count()) + ", so no key can be erased";
+  }
+  if (settings.cleanup_compact) return {};
+  return topic.value() +
+         " is not compacted, so no single key can be erased. Its records go by retention, or with "
+         "`moldau topic trim`";
+}
+
+void describe_erased(const metadata::Image& image, const metadata::Topic& topic,
+                     CompactResponse& response) {
+  response.topic_id = topic.id;
+  response.partition_count = static_cast<std::int32_t>(topic.partitions.size());
+  for (const auto& [id, broker] : image.brokers()) response.brokers.push_back(id);
+  for (const auto& [index, partition] : topic.partitions) {
+    response.placement += 1 + std::int64_t{partition.partition_epoch.value()};
+  }
+  const config::Values& own = image.configs(metadata::ResourceType::kTopic, topic.name.view());
+  response.read_only = config::topic_link_of(own).state != config::LinkState::kOpen;
+  for (const config::LinkReader& reader : config::link_readers_of(own)) {
+    response.copies.push_back(
+        {.kind = reader.merges ? "merge" : "mirror", .name = reader.cluster_id});
+  }
+  for (const auto& [name, id] : image.topic_names()) {
+    const base::TopicName& other = image.topic(id)->name;
+    if (metadata::set_aside_from(image, other.view()) != topic.name.view()) continue;
+    response.copies.push_back({.kind = "topic", .name = other.value()});
+  }
+}
+
+template <class Left>
+void add_leftovers(std::string_view place, const std::vector<Left>& all,
+                   CompactResponse& response) {
+  std::set<std::string_view> told;
+  for (const Left& left : all) {
+    if (left.reason.empty() || !told.insert(left.reason).second || told.size() > kLeftoversMax)
+      continue;
+    response.leftovers.push_back(
+        {.place = std::string(place), .reason = left.reason, .lasting = left.lasting});
+  }
+  if (told.size() <= kLeftoversMax) return;
+  response.leftovers.push_back(
+      {.place = std::string(place),
+       .reason = "and " + std::to_string(told.size() - kLeftoversMax) + " more"});
+}
+
+class ErasureHost final : public Feature {
+ public:
+  explicit ErasureHost(BrokerServices& broker) : broker_(&broker) {}
+
+  void add_apis(ApiTable& table) override;
+  // On loop 0. The principal may delete the topic.
+  rt::Task<CompactResponse> compact(RequestContext context, CompactRequest request);
+
+ private:
+  struct Run {
+    explicit Run(rt::Loop& loop) : turn(loop) {}
+
+    base::Instant asked;
+    erasure::WipeRule rule;
+    storage::DiskErasure::Wipes wipes;
+    rt::Mutex turn;  // a client that has lost its connection asks again meanwhile
+  };
+
+  [[nodiscard]] std::shared_ptr<Run> run_of(const RequestContext& context,
+                                            const CompactRequest& request);
+  rt::Task<std::vector<ErasureQuestion>> ask_replicas(const metadata::Topic* topic,
+                                                      const CompactRequest* request, bool tiered);
+  rt::Task<> clear_disks(Run* run, base::TopicName topic,
+                         const std::vector<ErasureQuestion>* replicas, CompactResponse* response);
+
+  BrokerServices* broker_;
+  std::map<std::pair<base::Uuid, base::TopicId>, std::shared_ptr<Run>> runs_;
+};
+
+std::shared_ptr<ErasureHost::Run> ErasureHost::run_of(const RequestContext& context,
+                                                      const CompactRequest& request) {
+  const std::pair key(request.run, request.topic_id);
+  if (!runs_.contains(key)) {
+    if (runs_.size() == kErasureRunsMax) {
+      runs_.erase(
+          std::ranges::min_element(runs_, {}, [](const auto& run) { return run.second->asked; }));
+    }
+    runs_[key] = std::make_shared<Run>(broker_->loop0());
+    broker_->shard(0).audit().change(AuditKind::kChange, context,
+                                     "began to erase keys from topic " + request.topic.value());
+  }
+  runs_[key]->asked = broker_->loop0().now();
+  return runs_[key];
+}
+
+rt::Task<std::vector<ErasureQuestion>> ErasureHost::ask_replicas(const metadata::Topic* topic,
+                                                                 const CompactRequest* request,
+                                                                 bool tiered) {
+  ApiContext& shard = broker_->shard(0);
+  // A partition that was added since the first read has no offsets to reach.
+  std::map<base::PartitionIndex, ErasureTerms> wanted;
+  for (const auto& one : request->partitions) {
+    if (topic->partitions.find(one.partition_index) == nullptr) continue;
+    wanted[one.partition_index] = {.goal = {.start = one.start_offset, .end = one.end_offset},
+                                   .leader_offset = one.leader_offset};
+  }
+  std::vector<ErasureQuestion> questions;
+  for (const auto& [index, registration] : topic->partitions) {
+    const auto located = locate(shard, topic, wire::ErrorCode::kNone, index);
+    if (!located) continue;
+    ErasureTerms& terms = wanted[index];
+    terms.registration = &registration;
+    terms.tiered = tiered;
+    questions.push_back({.at = *located, .terms = terms});
+  }
+  questions = co_await ask_partitions(shard, std::move(questions), &erase_here);
+  std::ranges::sort(questions, {}, [](const auto& one) { return one.at.id.partition; });
+  co_return questions;
+}
+
+// The order matters: a compaction that has ended has left its files, which the listing then finds.
+rt::Task<> ErasureHost::clear_disks(Run* run, base::TopicName topic,
+                                    const std::vector<ErasureQuestion>* replicas,
+                                    CompactResponse* response) {
+  const storage::DiskErasure disks(broker_->storage());
+  erasure::BrokerLook look{.compacted = true, .placement = response->placement};
+  storage::DiskErasure::OpenLogs logs;
+  const bool hurried =
+      std::ranges::any_of(*replicas, [](const auto& one) { return one.answer.hurried; });
+  const bool lacks_cleaner = hurried && !disks.wake_cleaners();
+  for (const ErasureQuestion& question : *replicas) {
+    const ReplicaLook& replica = question.answer;
+    auto& told = response->replicas.emplace_back(replica.told);
+    if (lacks_cleaner && !told.compacted) told.obstacle = "log.cleaner.enable is false";
+    look.compacted = look.compacted && told.compacted;
+    look.past_changes += replica.past_changes;
+    if (!replica.path.empty()) logs[replica.path] = replica.cleaning;
+  }
+  const auto files = co_await disks.clear_files(std::move(topic), std::move(logs), look.compacted);
+  look.left_files = files.size();
+  const erasure::WipeRule::Wipe wipe = run->rule.decide(look);
+  if (wipe != erasure::WipeRule::Wipe::kBegun) run->wipes.clear();
+  if (wipe == erasure::WipeRule::Wipe::kBegin) run->wipes = co_await disks.hurry_wipes();
+  add_leftovers(erasure::kInFile, files, *response);
+  add_leftovers(erasure::kInFile, co_await disks.unwiped(run->wipes), *response);
+}
+
+rt::Task<CompactResponse> ErasureHost::compact(RequestContext context, CompactRequest request) {
+  using enum wire::ErrorCode;
+  CompactResponse response{.broker_id = broker_->node_id(), .cluster_id = broker_->cluster_id()};
+  const auto refuse = [&response](wire::ErrorCode code, std::string message) {
+    response.error_code = code;
+    response.error_message = std::move(message);
+    return response;
+  };
+  // Behind one address, the entry gets the request for a broker that is away.
+  if ((request.broker_id != base::kNoBroker && request.broker_id != broker_->node_id()) ||
+      !broker_->serving()) {
+    co_return refuse(kBrokerNotAvailable, "it is away, and may have records of the topic");
+  }
+  const ImagePtr image = broker_->image();
+  const metadata::Topic* topic = image->topic(request.topic.view());
+  if (topic == nullptr) co_return refuse(kUnknownTopicOrPartition, "the topic does not exist");
+  if (topic->id != request.topic_id) {
+    co_return refuse(kInconsistentTopicId, "the topic was deleted and created again");
+  }
+  const config::TopicConfig settings = erased_config(*broker_, *image, topic->name);
+  if (std::string ban = erasure_ban(*image, topic->name, settings); !ban.empty()) {
+    broker_->shard(0).audit().topic_refusal(context, "delete", topic->name.view(), ban);
+    co_return refuse(kPolicyViolation, std::move(ban));
+  }
+  describe_erased(*image, *topic, response);
+  if (request.run.is_zero()) co_return response;
+  const std::shared_ptr<Run> run = run_of(context, request);
+  const auto turn = co_await run->turn.lock();
+  RemoteStorage* store = broker_->shard(0).replicas().remote_storage();
+  const bool tiered =
+      store != nullptr && config::is_tiered(topic->name.view(), settings, store->enabled());
+  const auto replicas = co_await ask_replicas(topic, &request, tiered);
+  co_await clear_disks(run.get(), topic->name, &replicas, &response);
+  std::vector<LeftObjects> objects;
+  if (store != nullptr && !replicas.empty() && replicas.front().answer.told.leads &&
+      replicas.front().at.id.partition == base::PartitionIndex(0)) {
+    objects = co_await store->search_beside(topic->name, topic->id,
+                                            tiered ? topic->partitions.size() : 0);
+  }
+  for (const ErasureQuestion& replica : replicas) objects.push_back(replica.answer.objects);
+  add_leftovers(erasure::kInStore, objects, response);
+  co_return response;
+}
+
+rt::Task<CompactResponse> compact_logs(ErasureHost* host, ApiContext* shard, RequestContext context,
+                                       CompactRequest request) {
+  if (!may(*shard, context, Operation::kDelete, request.topic)) {
+    co_return CompactResponse{
+        .error_code = wire::ErrorCode::kTopicAuthorizationFailed,
+        .error_message = "an erasure needs the permission Delete on the topic"};
+  }
+  co_return co_await rt::call(shard->loop(), shard->broker().loop0(),
+                              host->compact(std::move(context), std::move(request)));
+}
+
+void ErasureHost::add_apis(ApiTable& table) {
+  table.add(
+      listing(&sizes::of_topics, routed(Routing::kNamedNode, by_broker<&compact_logs>(this))));
+}
+
+}  // namespace
+
+std::unique_ptr<Feature> make_erasure_host(BrokerServices& broker) {
+  return std::make_unique<ErasureHost>(broker);
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,22 @@
+// Finds the objects with records of a topic that no leader's manifest accounts for: those of a tier
+// that was turned off, and those in a rescue folder. An erasure names them. One loop.
+#pragma once
+
+#include <cstddef>
+#include <vector>
+
+#include "replication/remote_log.h"
+#include "tiering/tier.h"
+
+namespace moldau::broker {
+
+inline constexpr const char* kVersionsStay =
+    "the bucket keeps deleted objects as older versions, until a lifecycle rule expires them";
+
+// See RemoteStorage::search_beside().
+[[nodiscard]] rt::Task<std::vector<LeftObjects>> find_left_objects(tiering::Tier* tier,
+                                                                   base::TopicName name,
+                                                                   base::TopicId id,
+                                                                   std::size_t tiered_partitions);
+
+}  // namespace moldau::broker
