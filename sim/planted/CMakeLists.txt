@@ -21,7 +21,7 @@ add_test_binary(sim_planted_test TIER sim OPTIMISED
           ${src}/kraft/controller/internal/partition_change.cc ${src}/kraft/raft/snapshot.cc
           ${src}/broker/replica/replica.cc ${src}/broker/replication/replica_repair.cc
           ${src}/broker/replication/replica_fetcher_partitions.cc ${src}/log/storage/log.cc
-          ${src}/log/storage/log_store.cc
+          ${src}/log/storage/log_store.cc ${src}/log/storage/erasure.cc
           ${src}/broker/txn/internal/transitions.cc ${src}/broker/txn/transaction_coordinator.cc
           ${src}/broker/coordinator/marker_sender.cc ${src}/broker/replication/partition_data.cc
           ${links}/linker/append_rules.cc ${src}/kraft/controller/internal/residency_rules.cc

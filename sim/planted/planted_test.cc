@@ -189,6 +189,10 @@ INSTANTIATE_TEST_SUITE_P(
                       Plant{PlantedBug::kChunkNotChecked, "tier"},
                       Plant{PlantedBug::kOrphansKept, "tier", "stays orphaned"}));
 
+INSTANTIATE_TEST_SUITE_P(OfAnErasure, PlantedBugs,
+                         ::testing::Values(Plant{PlantedBug::kJournalTakenForWiped, "erasure",
+                                                 "an erased value is in"}));
+
 INSTANTIATE_TEST_SUITE_P(OfAYear, PlantedBugs,
                          ::testing::Values(Plant{PlantedBug::kDeletedIndexesKept, "year",
                                                  "not level: bytes of indexes"}));

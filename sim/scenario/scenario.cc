@@ -10,6 +10,7 @@
 #include "sim/scenario/consumer_protocol.h"
 #include "sim/scenario/damage.h"
 #include "sim/scenario/eras.h"
+#include "sim/scenario/erasures.h"
 #include "sim/scenario/full_disk.h"
 #include "sim/scenario/groups.h"
 #include "sim/scenario/ledger.h"
@@ -287,6 +288,8 @@ constexpr std::array<Scenario, 47> kScenarios = {{
     of_cluster("queue", run_queue, kQueueMarks, 8),
     // Guards: tier, restore
     of_cluster("tier", run_tier, kTierMarks, 9, 200),
+    // Guards: deletion
+    of_cluster("erasure", run_erasure, kErasureMarks, 6),
     // Guards: one-owner, restore, tier
     {.name = "eras",
      .unit = "records",

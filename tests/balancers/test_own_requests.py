@@ -1,4 +1,4 @@
-"""Lookups and forks through a routed listener and an edge, of which other clients hear nothing."""
+"""Lookups, forks and erasures through a routed listener and an edge, of which other clients hear nothing."""
 
 import socket
 import struct
@@ -24,7 +24,8 @@ def test_keys_are_looked_up_and_forked_where_clients_see_one_broker(folder):
                              settings={"moldau.edge.principals": "User:ANONYMOUS"})
         cluster.format()
         cluster.start()
-        cluster.create_topic("t", 6, "--config", "moldau.lookup=true")
+        cluster.create_topic("t", 6, "--config", "moldau.lookup=true",
+                             "--config", "cleanup.policy=compact")
         said = moldau("cluster", "-b", f"127.0.0.1:{single[1]}").stdout
         expect("Not checked: brokers and replicas" in said, said)
         said = moldau("check", "-b", f"127.0.0.1:{single[1]}", status=1).stderr
@@ -40,3 +41,8 @@ def test_keys_are_looked_up_and_forked_where_clients_see_one_broker(folder):
                     values = moldau("get", topic, *keys, *through).stdout.split()
                     expect(values == [f"{key}v" for key in keys], f"{topic} by {name}: {values}")
                 expect(18 < max(advertised_keys(port)) < 1000, f"{name} advertises our own keys")
+            for key, port in (keys.pop(), single[1]), (keys.pop(), edge.port):
+                moldau("topic", "erase", "t", key, "--execute", "-b", f"127.0.0.1:{port}")
+                left = [path for node in cluster for path in node.data.glob("t-*/*.log*")
+                        if f"{key}v".encode() in path.read_bytes()]
+                expect(not left, f"{key} is still in {left}")

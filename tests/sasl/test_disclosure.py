@@ -136,6 +136,8 @@ def check_other_copies(site):
         for api, given in copies.items():
             told = site.users[user].ask(api, 12 * (api == "Fetch"), names, **given)
             expect(errors_in(told) == {error}, f"{api} of {user}: {told}")
+    told = site.users["reader"].ask("CompactLogs", 0, names, broker_id=1)
+    expect(errors_in(told) == {29} and not told["brokers"], f"an erasure without Delete: {told}")
 
 
 def register(connection, subject, name, fields=(), references=()):

@@ -109,6 +109,9 @@ def change_topics(cluster):
     yield "DeleteRecords", "deleted the records of a-0 below offset 1"
     cluster.run("topic", "fork", "a", "b")
     yield "StageFork", "began to fork topic a as b"
+    cluster.run("config", "set", "topic", "b", "cleanup.policy=compact")
+    cluster.run("topic", "erase", "b", "erased-key", "--if-exists", "--execute")
+    yield "CompactLogs", "began to erase keys from topic b"
     cluster.run("topic", "alter", "b", "--partitions", 2)
     yield "CreatePartitions", "gave topic b more partitions"
     cluster.run("topic", "delete", "b")

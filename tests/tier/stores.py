@@ -81,7 +81,8 @@ class S3Server:
     """`with S3Server(folder) as s3:` is MinIO with an empty bucket that keeps versions, or the
     server that TIER_SERVER names. Keys are relative to moldau.tier.url."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, versioned=True):
+        self.versioned = versioned
         self.data = pathlib.Path(folder) / SERVER / "data"
         self.data.mkdir(parents=True)
         self.port = ports.free_ports(8)[0]
@@ -91,7 +92,7 @@ class S3Server:
 
     def __enter__(self):
         self.start()
-        if SERVER == "minio":
+        if SERVER == "minio" and self.versioned:
             self.call("PUT", "", {"versioning": ""}, VERSIONING)
         return self
 
