@@ -16,6 +16,7 @@
 #include "sim/scenario/plan.h"
 #include "sim/scenario/tiered_cluster.h"
 #include "sim/scenario/topic_outcome.h"
+#include "sim_runtime/file_system.h"
 
 namespace moldau::sim {
 namespace {
@@ -54,7 +55,8 @@ rt::Task<client::ClientResult<bool>> write_people(client::Cluster* cluster, int 
   }
   if (sent) sent = co_await producer.flush();
   co_await producer.close();
-  co_return sent.transform([] { return true; });
+  CO_TRY(sent);
+  co_return true;
 }
 
 // In how many partitions the person has a value.

@@ -168,7 +168,7 @@ constexpr Scenario of_regions(std::string_view name, WorldReport (*run)(const Wo
 }
 
 // The comment above a scenario names the promises of docs/guarantees.md that it checks.
-constexpr std::array<Scenario, 47> kScenarios = {{
+constexpr std::array<Scenario, 48> kScenarios = {{
     // Guards: crash
     {.name = "produce-consume",
      .unit = "batches",

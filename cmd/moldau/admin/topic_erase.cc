@@ -164,17 +164,18 @@ rt::Task<int> erase_keys(client::Cluster* cluster, const EraseOptions* options) 
   co_return receipt->erased || !options->execute ? kExitDone : kExitFailed;
 }
 
+[[clang::coro_wrapper]] rt::Task<int> begin_erasure(client::Cluster& cluster,
+                                                    const EraseOptions& options) {
+  return erase_keys(&cluster, &options);
+}
+
 }  // namespace
 
 void add_topic_erase(CLI::App& topic, Action& action) {
   auto options = std::make_shared<EraseOptions>();
-  CLI::App* command = add_client_command<EraseOptions>(
+  CLI::App* command = add_client_command(
       topic, "erase", "Remove all values of some keys from a compacted topic (experimental)",
-      options,
-      [](client::Cluster& cluster, const EraseOptions& given) {
-        return erase_keys(&cluster, &given);
-      },
-      action);
+      options, &begin_erasure, action);
   command->add_option("name", options->name, "Name of the topic")->required();
   command
       ->add_option("keys", options->keys,

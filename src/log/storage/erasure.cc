@@ -163,11 +163,12 @@ rt::Task<std::vector<std::string>> due_paths_of(LogStore* store) {
 }
 
 rt::Task<std::uint64_t> hurry_wipe_of(internal::Journal* journal) {
+  if (base::planted(base::PlantedBug::kJournalTakenForWiped)) co_return 0;
   co_return journal->hurry_wipe();
 }
 
 rt::Task<bool> has_wiped(const internal::Journal* journal, std::uint64_t wipe) {
-  co_return journal->is_wiped(wipe) || base::planted(base::PlantedBug::kJournalTakenForWiped);
+  co_return journal->is_wiped(wipe);
 }
 
 }  // namespace
