@@ -1,4 +1,4 @@
-"""Lookups, forks and erasures through a routed listener and an edge, of which other clients hear nothing."""
+"""Lookups, forks and erasures through a routed listener and an edge. Other clients hear nothing."""
 
 import socket
 import struct

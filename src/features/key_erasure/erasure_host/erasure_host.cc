@@ -65,9 +65,10 @@ rt::Task<ReplicaLook> erase_here(ApiContext* shard, base::TopicIdPartition id, E
       storage::LogErasure(log).hurry(terms.goal, terms.leader_offset);
   const metadata::Replicas& isr = terms.registration->isr;
   const bool leads = partition->is_leader() && terms.registration->leader == shard->node_id();
-  // A leader hears of a smaller ISR before the metadata has it.
-  const bool in_sync = std::ranges::count(isr, shard->node_id()) > 0 &&
-                       (!leads || partition->replica()->isr().size() >= isr.size());
+  // A leader hears of a change of the ISR before the metadata has it.
+  const bool in_sync =
+      std::ranges::count(isr, shard->node_id()) > 0 &&
+      partition->replica()->partition_epoch() <= terms.registration->partition_epoch;
   look = {.told = {.partition_index = id.partition,
                    .leads = leads,
                    .in_sync = in_sync,

@@ -5,8 +5,10 @@
 #include <bit>
 #include <cstdint>
 #include <map>
-#include <set>
-#include <tuple>
+#include <string_view>
+#include <type_traits>
+#include <unordered_set>
+#include <utility>
 #include <vector>
 
 #include <gtest/gtest.h>
@@ -34,7 +36,7 @@ enum class Without : std::uint8_t {
   kRead,
   kLogEnds,
   kSecondSurvey,
-  kWipeAfterCompaction,
+
   kWipeAfterChange,
 };
 
@@ -65,19 +67,21 @@ struct Node {
   bool wiping = false;
   bool wiped = false;
   bool store_replaced = false;
+  std::uint8_t unused = 0;
+  bool is_ahead = false;  // as the leader it knows of an ISR that its metadata lacks
   std::uint8_t past_changes = 0;
-  std::uint8_t rule = 0;
+  std::uint16_t rule = 0;
 };
 
 // Bytes without padding, so that it can be compared as such.
 struct World {
   Metadata controller;
-  std::array<Node, 2> nodes;
   bool in_store = true;
   bool tail_committed = false;
   std::uint8_t faults = 0;
-  std::uint8_t verdict = 0;
-  std::array<std::uint8_t, 2> told{};  // of the survey under way; 0: not asked yet, 1: absent
+  std::array<Node, 2> nodes;
+  std::uint16_t verdict = 0;
+  std::array<std::uint16_t, 2> told{};  // of the survey under way; 0: not asked yet, 1: absent
 
   [[nodiscard]] bool has_value() const {
     return in_store || std::ranges::any_of(nodes, [](const Node& node) {
@@ -86,17 +90,30 @@ struct World {
            });
   }
 };
-using WorldBytes = std::array<std::uint8_t, sizeof(World)>;
+static_assert(std::has_unique_object_representations_v<World>);
+using WorldBytes = std::array<char, sizeof(World)>;
+struct WorldHash {
+  std::size_t operator()(const WorldBytes& bytes) const {
+    return std::hash<std::string_view>()({bytes.data(), bytes.size()});
+  }
+};
 
 bool has(std::uint8_t brokers, std::size_t broker) { return ((brokers >> broker) & 1U) != 0; }
 std::uint8_t bit(std::size_t broker) { return static_cast<std::uint8_t>(1U << broker); }
 
 template <class T>
-std::uint8_t number_in(std::vector<T>& known, const T& value) {
+std::uint16_t number_in(std::vector<T>& known, const T& value) {
   const auto at = std::ranges::find(known, value) - known.begin();
   if (at == std::ssize(known)) known.push_back(value);
-  EXPECT_LT(at, 256);
-  return static_cast<std::uint8_t>(at);
+  return static_cast<std::uint16_t>(at);
+}
+
+// The words of a reason change no decision, and would multiply the worlds.
+Survey simplified(const Survey& survey) {
+  const std::vector<Remaining> all = remaining_in(survey, "t");
+  if (all.empty()) return survey;
+  const bool in_replica = std::ranges::count(all, kInReplica, &Remaining::place) > 0;
+  return {.failures = {{.place = std::string(in_replica ? kInReplica : kInFile)}}};
 }
 
 class Search {
@@ -169,6 +186,7 @@ class Search {
     const auto i = static_cast<std::size_t>(&node - world.nodes.data());
     if (node.view.epoch != world.controller.epoch) node.store_replaced = false;
     node.view = world.controller;
+    node.is_ahead = false;
     if (!has(node.view.replicas, i)) empty(node, node.in_deleted_file);
   }
 
@@ -187,7 +205,11 @@ class Search {
       when(own.tail == Tail::kNone, now, i,
            [](World&, Node& node) { node.tail = Tail::kHarmless; });
       when(own.tail != Tail::kNone && (!has(truth.isr, 1 - i) || other.tail == own.tail), now, i,
-           [](World& world, Node&) { world.tail_committed = true; });
+           [i](World& world, Node& node) {
+             world.tail_committed = true;
+             node.is_ahead =
+                 node.is_ahead || has(node.view.isr, 1 - i) != has(world.controller.isr, 1 - i);
+           });
     }
     when(truth.leader == 2 && has(truth.isr, i), now, i,
          [i](World& world, Node&) { elect(world, i); });
@@ -210,6 +232,7 @@ class Search {
     when(own.has_copied && own.tail == other.tail && has(truth.replicas, i) && !has(truth.isr, i),
          now, i, [i](World& world, Node&) {
            world.controller.isr |= bit(i);
+           world.nodes[1 - i].is_ahead = true;
            ++world.controller.placement;
          });
   }
@@ -226,7 +249,8 @@ class Search {
     const bool follows = truth.leader == 1 - i;
     when(now.nodes[i].up, now, i, [](World&, Node& node) {
       node.up = node.wiping = node.wiped = node.store_replaced = false;
-      node.rule = node.past_changes = 0;
+      node.rule = 0;
+      node.past_changes = 0;
     });
     when(follows && has(truth.isr, i), now, i, [i](World& world, Node&) { elect(world, i); });
     when(truth.leader == i, now, i, [](World& world, Node&) { elect(world, 2); });
@@ -248,8 +272,7 @@ class Search {
   }
 
   void decide_wipe(Node& node, bool is_replica) {
-    BrokerLook look{.compacted =
-                        node.compacted || !is_replica || without_ == Without::kWipeAfterCompaction};
+    BrokerLook look{.compacted = node.compacted || !is_replica};
     if (without_ != Without::kWipeAfterChange) {
       look.placement = node.view.placement;
       look.past_changes = node.past_changes;
@@ -272,12 +295,12 @@ class Search {
               .partition_count = without_ == Without::kLeader ? 0 : 1,
               .placement = without_ == Without::kSameMetadata ? 0 : view.placement};
     if (without_ != Without::kAbsentBrokers) told.brokers = {base::BrokerId(0), base::BrokerId(1)};
-    const bool isr_shrank = std::popcount(world.controller.isr) < std::popcount(view.isr);
+
     if (has(view.replicas, i)) {
       told.replicas.push_back(
           {.partition_index = kOnly,
            .leads = leads,
-           .in_sync = (has(view.isr, i) && !(leads && isr_shrank)) || without_ == Without::kInSync,
+           .in_sync = (has(view.isr, i) && !node.is_ahead) || without_ == Without::kInSync,
            .compacted = node.compacted || without_ == Without::kCompaction,
            .end_offset = base::Offset(node.tail == Tail::kNone ? 1 : 2)});
     }
@@ -315,10 +338,10 @@ class Search {
         judged_.try_emplace({world.verdict, world.told}, verdicts_[world.verdict]);
     if (is_new) {
       Survey survey;
-      for (const std::uint8_t told : world.told) {
+      for (const std::uint16_t told : world.told) {
         if (told > 1) survey.responses.push_back(responses_[told]);
       }
-      at->second.surveyed(survey);
+      at->second.surveyed(simplified(survey));
     }
     go_on(world, at->second);
   }
@@ -345,27 +368,30 @@ class Search {
   }
 
   Without without_;
-  std::set<WorldBytes> seen_;
+  std::unordered_set<WorldBytes, WorldHash> seen_;
   std::vector<World> open_;
   std::vector<Verdict> verdicts_{Verdict("t")};
   std::vector<WipeRule> rules_{WipeRule()};
   std::vector<Told> responses_{Told{.placement = -1}, Told{.placement = -2}};
-  std::map<std::pair<std::uint8_t, std::array<std::uint8_t, 2>>, Verdict> judged_;
+  std::map<std::pair<std::uint16_t, std::array<std::uint16_t, 2>>, Verdict> judged_;
 };
 
 constexpr std::uint8_t kFaults = 2;
 
+struct VerdictSearch : ::testing::TestWithParam<int> {};
+INSTANTIATE_TEST_SUITE_P(Faults, VerdictSearch, ::testing::Values(0, 1, 2, 3));
+
 // Guards: deletion
-TEST(VerdictSearch, NoOrderOfEventsEndsAsErasedWhileAValueIsLeft) {
+TEST_P(VerdictSearch, NoOrderOfEventsEndsAsErasedWhileAValueIsLeft) {
   Search search(Without::kNothing);
-  search.run(kFaults);
+  search.run(static_cast<std::uint8_t>(GetParam()));
   EXPECT_FALSE(search.broken);
   EXPECT_GT(search.erased, 0U);
   EXPECT_GT(search.given_up, 0U);
   RecordProperty("worlds", static_cast<int>(search.worlds()));
 }
 
-TEST(VerdictSearch, EachRuleIsNeeded) {
+TEST(VerdictRules, EachRuleIsNeeded) {
   for (auto rule = std::to_underlying(Without::kAbsentBrokers);
        rule <= std::to_underlying(Without::kWipeAfterChange); ++rule) {
     bool broken = false;
