@@ -37,7 +37,7 @@ def expect_erased(cluster, topic, name, *words):
 
 def table(cluster, topic):
     read = cluster.run("consume", topic, "--from", "beginning", "--exit", "--json").stdout
-    return {each["key"]: each["value"] for each in map(json.loads, read.splitlines())}
+    return {each.get("key"): each["value"] for each in map(json.loads, read.splitlines())}
 
 
 def refused(cluster, saying, *words, status=1):
@@ -54,7 +54,7 @@ def plans_and_refusals_write_nothing(cluster):
     refused(cluster, "no record with the key Ann", "plan", "ann", "Ann", "--execute")
     refused(cluster, "pairs of hexadecimal", "plan", "ann", "--hex", "--execute", status=2)
     refused(cluster, "is not compacted", "events", "ann", "--if-exists", "--execute")
-    refused(cluster, "does not exist", "plam", "ann", "--execute")
+    refused(cluster, "did you mean plan", "plam", "ann", "--execute")
     cluster.run("topic", "erase", "plan", status=2)
     cluster.set_on_all_brokers("topic", "plan", "moldau.retention.min.ms", "3600000")
     refused(cluster, "moldau.retention.min.ms=3600000", "plan", "ann", "--execute")

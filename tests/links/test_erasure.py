@@ -21,6 +21,6 @@ def test_a_mirror_is_named_and_needs_the_tombstones_of_its_source(folder):
         receipt = erase(eu, "people", "ann")
         expect(receipt["copies"] == [{"kind": "mirror", "name": us.id}], f"{receipt}")
         expect(not holders("ann", eu[1].data) and holders("ann", us[1].data), "the wrong disks")
-        us.wait("the mirror has the tombstone", lambda: not us.table("people"))
+        us.wait("the mirror has the tombstone", lambda: us.records("people")[-1]["offset"] == 1)
         erase(us, "people", "ann")
         expect(not holders("ann", us[1].data), f"it is in {holders('ann', us[1].data)}")

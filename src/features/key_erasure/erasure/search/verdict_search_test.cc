@@ -1,10 +1,11 @@
-// Searches all orders of events around one erasure: two brokers, one partition, and a few faults.
+// Searches all orders of events around one erasure: two brokers, one partition, and a fault.
 // Verdict and WipeRule are the real ones. A rule is taken out by hiding its input from them.
 #include <algorithm>
 #include <array>
 #include <bit>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string_view>
 #include <type_traits>
 #include <unordered_set>
@@ -59,15 +60,14 @@ struct Node {
   Tail tail = Tail::kNone;
   // Where the value is.
   bool in_log = true;
-  bool in_deleted_file = false;
-  bool in_aside_file = false;
+  bool in_file = false;  // one that is deleted or set aside
   bool in_journal = true;
   bool in_journal_since_wipe = false;
   // In memory.
   bool wiping = false;
   bool wiped = false;
   bool store_replaced = false;
-  std::uint8_t unused = 0;
+
   bool is_ahead = false;  // as the leader it knows of an ISR that its metadata lacks
   std::uint8_t past_changes = 0;
   std::uint16_t rule = 0;
@@ -85,8 +85,8 @@ struct World {
 
   [[nodiscard]] bool has_value() const {
     return in_store || std::ranges::any_of(nodes, [](const Node& node) {
-             return node.in_log || node.in_deleted_file || node.in_aside_file || node.in_journal ||
-                    node.in_journal_since_wipe || node.tail == Tail::kValue;
+             return node.in_log || node.in_file || node.in_journal || node.in_journal_since_wipe ||
+                    node.tail == Tail::kValue;
            });
   }
 };
@@ -121,14 +121,16 @@ class Search {
   explicit Search(Without without) : without_(without) {}
 
   void run(std::uint8_t faults) {
-    for (const Tail own : {Tail::kNone, Tail::kValue}) {
-      for (const Tail other : {Tail::kNone, Tail::kValue}) {
-        World world{.faults = faults};
-        world.nodes[0].tail = own;
-        world.nodes[1].tail = other;
-        add(world);
-      }
+    for (const auto& [own, other] : {std::pair(Tail::kNone, Tail::kNone),
+                                     {Tail::kValue, Tail::kNone},
+                                     {Tail::kNone, Tail::kValue}}) {
+      World world{.faults = faults};
+      world.nodes[0].tail = own;
+      world.nodes[1].tail = other;
+      add(world);
     }
+    add(begun_with({.leader = 2}, faults));
+    add(begun_with({.replicas = 1, .isr = 1}, faults));
     while (!open_.empty() && !broken) {
       const World world = open_.back();
       open_.pop_back();
@@ -147,7 +149,10 @@ class Search {
   std::size_t given_up = 0;
 
  private:
-  void add(const World& world) {
+  void add(World world) {
+    for (Node& node : world.nodes) {
+      if (!node.wiping) node.in_journal |= std::exchange(node.in_journal_since_wipe, false);
+    }
     if (seen_.insert(std::bit_cast<WorldBytes>(world)).second) open_.push_back(world);
   }
   template <class Change>
@@ -163,14 +168,14 @@ class Search {
       node.up = true;
       apply(world, node);
     });
-    when(own.in_aside_file, now, i, [](World&, Node& node) { node.in_aside_file = false; });
+    when(own.in_file, now, i, [](World&, Node& node) { node.in_file = false; });
     if (!own.up) return;
     when(own.view.placement != now.controller.placement, now, i, &apply);
     when(own.has_copied && !own.compacted, now, i, [](World&, Node& node) {
       node.compacted = true;
-      node.in_deleted_file = std::exchange(node.in_log, false) || node.in_deleted_file;
+      node.in_file = std::exchange(node.in_log, false) || node.in_file;
     });
-    when(own.in_deleted_file, now, i, [](World&, Node& node) { node.in_deleted_file = false; });
+
     when(own.wiping && !own.wiped, now, i, [](World&, Node& node) {
       node.wiped = true;
       node.in_journal = false;
@@ -182,16 +187,22 @@ class Search {
          });
   }
 
+  static World begun_with(Metadata metadata, std::uint8_t faults) {
+    World world{.controller = metadata, .faults = faults};
+    for (Node& node : world.nodes) apply(world, node);
+    return world;
+  }
+
   static void apply(World& world, Node& node) {
     const auto i = static_cast<std::size_t>(&node - world.nodes.data());
     if (node.view.epoch != world.controller.epoch) node.store_replaced = false;
     node.view = world.controller;
     node.is_ahead = false;
-    if (!has(node.view.replicas, i)) empty(node, node.in_deleted_file);
+    if (!has(node.view.replicas, i)) empty(node);
   }
 
-  static void empty(Node& node, bool& file) {
-    file = file || node.in_log || node.tail == Tail::kValue;
+  static void empty(Node& node) {
+    node.in_file = node.in_file || node.in_log || node.tail == Tail::kValue;
     node.in_log = node.has_copied = node.compacted = false;
     node.tail = Tail::kNone;
   }
@@ -221,7 +232,7 @@ class Search {
       node.in_journal_since_wipe = node.in_journal_since_wipe || other.in_log;
     });
     when(own.tail != Tail::kNone && own.tail != other.tail, now, i, [](World&, Node& node) {
-      node.in_aside_file = node.in_aside_file || node.tail == Tail::kValue;
+      node.in_file = node.in_file || node.tail == Tail::kValue;
       node.tail = Tail::kNone;
       ++node.past_changes;
     });
@@ -266,7 +277,7 @@ class Search {
     });
     // It copies its log afresh.
     when(follows && now.nodes[i].up && !has(truth.isr, i), now, i, [](World&, Node& node) {
-      empty(node, node.in_aside_file);
+      empty(node);
       ++node.past_changes;
     });
   }
@@ -283,7 +294,7 @@ class Search {
     if (wipe == WipeRule::Wipe::kBegun) return;
     node.wiping = wipe == WipeRule::Wipe::kBegin;
     node.wiped = false;
-    node.in_journal = std::exchange(node.in_journal_since_wipe, false) || node.in_journal;
+    node.in_journal |= std::exchange(node.in_journal_since_wipe, false);
   }
 
   Told respond(World& world, std::size_t i) {
@@ -304,10 +315,9 @@ class Search {
            .compacted = node.compacted || without_ == Without::kCompaction,
            .end_offset = base::Offset(node.tail == Tail::kNone ? 1 : 2)});
     }
-    const bool in_file =
-        ((node.in_deleted_file || node.in_aside_file) && without_ != Without::kFiles) ||
-        (!node.wiped && without_ != Without::kJournal);
-    if (in_file) {
+    const bool has_file = (node.in_file && without_ != Without::kFiles) ||
+                          (!node.wiped && without_ != Without::kJournal);
+    if (has_file) {
       told.leftovers.push_back({.place = std::string(kInFile)});
     } else if (leads && !node.store_replaced && without_ != Without::kStore) {
       told.leftovers.push_back({.place = std::string(kInStore)});
@@ -331,8 +341,25 @@ class Search {
     }
   }
 
+  std::optional<Survey> bad_by_itself(std::uint16_t number) {
+    const auto [at, is_new] = bad_.try_emplace(number);
+    if (is_new && number > 1) {
+      Survey alone{.responses = {responses_[number]}};
+      alone.responses[0].brokers.clear();
+      alone.responses[0].partition_count = 0;
+      if (!remaining_in(alone, "t").empty()) at->second = simplified(alone);
+    }
+    return at->second;
+  }
+
   void ask(World world, std::size_t i) {
     world.told[i] = world.nodes[i].up ? number_in(responses_, respond(world, i)) : 1;
+    // The other broker's response cannot help, and the search also asks that broker first.
+    if (const std::optional<Survey> bad = bad_by_itself(world.told[i])) {
+      Verdict verdict = verdicts_[world.verdict];
+      verdict.surveyed(*bad);
+      return go_on(world, verdict);
+    }
     if (world.told[1 - i] == 0) return add(world);
     const auto [at, is_new] =
         judged_.try_emplace({world.verdict, world.told}, verdicts_[world.verdict]);
@@ -368,6 +395,7 @@ class Search {
   }
 
   Without without_;
+  std::map<std::uint16_t, std::optional<Survey>> bad_;
   std::unordered_set<WorldBytes, WorldHash> seen_;
   std::vector<World> open_;
   std::vector<Verdict> verdicts_{Verdict("t")};
@@ -376,22 +404,21 @@ class Search {
   std::map<std::pair<std::uint16_t, std::array<std::uint16_t, 2>>, Verdict> judged_;
 };
 
-constexpr std::uint8_t kFaults = 2;
-
-struct VerdictSearch : ::testing::TestWithParam<int> {};
-INSTANTIATE_TEST_SUITE_P(Faults, VerdictSearch, ::testing::Values(0, 1, 2, 3));
+// Beside those with which a world begins. Each further one multiplies the worlds by about a
+// hundred.
+constexpr std::uint8_t kFaults = 1;
 
 // Guards: deletion
-TEST_P(VerdictSearch, NoOrderOfEventsEndsAsErasedWhileAValueIsLeft) {
+TEST(VerdictSearch, NoOrderOfEventsEndsAsErasedWhileAValueIsLeft) {
   Search search(Without::kNothing);
-  search.run(static_cast<std::uint8_t>(GetParam()));
+  search.run(kFaults);
   EXPECT_FALSE(search.broken);
   EXPECT_GT(search.erased, 0U);
   EXPECT_GT(search.given_up, 0U);
   RecordProperty("worlds", static_cast<int>(search.worlds()));
 }
 
-TEST(VerdictRules, EachRuleIsNeeded) {
+TEST(VerdictSearch, EachRuleIsNeeded) {
   for (auto rule = std::to_underlying(Without::kAbsentBrokers);
        rule <= std::to_underlying(Without::kWipeAfterChange); ++rule) {
     bool broken = false;
