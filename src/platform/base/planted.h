@@ -78,6 +78,8 @@ enum class PlantedBug : std::uint8_t {
   kLockRemoved,            // a lock can be deleted like any setting
   kLockEndsWithoutNotice,  // a lock takes any end
   kLockTrustsProducers,    // a locked topic takes any timestamp
+  // Of an erasure.
+  kJournalTakenForWiped,  // a broker does not wait for the wipe of its journals
   // Of a cluster.
   kLaggardsIgnored,    // a leader commits without a follower that the controller still counts
   kNoEligibleLeaders,  // the controller forgets who was in sync when the ISR became too small
