@@ -216,7 +216,8 @@ rt::Task<int> lock_topic(client::Cluster* cluster, const ProtectOptions* options
 }
 
 template <auto kCommand>
-rt::Task<int> with_pointers(client::Cluster& cluster, const ProtectOptions& options) {
+[[clang::coro_wrapper]] rt::Task<int> with_pointers(client::Cluster& cluster,
+                                                    const ProtectOptions& options) {
   return kCommand(&cluster, &options);
 }
 
