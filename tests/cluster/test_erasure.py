@@ -7,6 +7,7 @@ import threading
 from confluent_kafka import Producer
 from erasing import COMPACTED, erase, holders, remains, secret
 from harness import WAIT_SECONDS_MAX, Cluster, expect, guards
+from share_wire import ask
 
 # Nothing but the erasure removes a record within the test's time.
 SETTINGS = {"log.cleaner.backoff.ms": 3_600_000, "log.segment.delete.delay.ms": 3_600_000,
@@ -149,7 +150,8 @@ def files_that_are_set_aside_are_named_and_stay(cluster):
 def a_replica_that_was_moved_away_leaves_nothing(cluster):
     cluster.create_topic("moved", 1, *COMPACTED)
     put(cluster, "moved", (0, "ann", secret("moved")))
-    cluster.run("topic", "alter", "moved", "--replication-factor", 2, "--execute")
+    ask(cluster[1], "AlterPartitionReassignments", 0, timeout_ms=30_000, topics=[
+        {"name": "moved", "partitions": [{"partition_index": 0, "replicas": [1, 2]}]}])
     cluster.wait("a broker has given its replica up", lambda: any(
         list(node.data.glob("moved-0.*-delete")) for node in cluster))
     expect_erased(cluster, "moved", "moved", "ann")

@@ -209,7 +209,7 @@ ErasureProgress LogErasure::hurry(const ErasureGoal& goal, base::Offset leader_o
 }
 
 bool DiskErasure::wake_cleaners() const {
-  state_->cleaning_hurried.notify_all();
+  if (!state_->scope.stop_requested()) state_->scope.spawn(state_->clean_all_due());
   return state_->cleaners > 0;
 }
 

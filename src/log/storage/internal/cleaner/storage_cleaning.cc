@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "rt/call.h"
+#include "rt/sleep.h"
 #include "storage/internal/cleaner/cleaning.h"
 #include "storage/internal/dirs/storage_state.h"
 
@@ -55,11 +56,19 @@ void StorageState::start_cleaners() {
 rt::Task<> StorageState::run_cleaner() {
   while (cleaners <= options.cleaner->threads) {
     const base::Duration pause = std::max<base::Duration>(options.cleaner->backoff, kBackoffMin);
-    if (!co_await cleaning_hurried.wait(loop().now() + pause, scope.token())) break;
-    while (!scope.stop_requested() && co_await clean_dirtiest()) {
-    }
+    if (!co_await rt::sleep_for(loop(), pause, scope.token())) break;
+    co_await clean_all_due();
   }
   --cleaners;
+}
+
+// An erasure starts this too, in the place of a cleaner that pauses.
+rt::Task<> StorageState::clean_all_due() {
+  if (busy_cleaners >= cleaners) co_return;
+  ++busy_cleaners;
+  while (!scope.stop_requested() && co_await clean_dirtiest()) {
+  }
+  --busy_cleaners;
 }
 
 // False when there is nothing to do now.

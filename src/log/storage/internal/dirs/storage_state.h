@@ -151,6 +151,7 @@ struct StorageState final : CheckpointWriter {
   // As the options say now: those that run go on at the new rate.
   void start_cleaners();
   [[nodiscard]] rt::Task<> run_cleaner();
+  [[nodiscard]] rt::Task<> clean_all_due();
   [[nodiscard]] rt::Task<bool> clean_dirtiest();
   [[nodiscard]] rt::Task<Result<std::shared_ptr<SpaceBudget>>> open_space(std::string path);
   [[nodiscard]] rt::Task<> watch_space(std::size_t index);
@@ -177,7 +178,7 @@ struct StorageState final : CheckpointWriter {
   std::vector<std::unique_ptr<LogStore>> stores;
   std::size_t cleaners = 0;                          // tasks that compact
   std::atomic<double> cleaner_bytes_per_second = 0;  // of one of them, read on all loops
-  rt::Signal cleaning_hurried{*loops.front()};
+  std::size_t busy_cleaners = 0;
   MoveRate move_rate;
   std::atomic<bool> deferring = options.defers;
   std::atomic<std::uint64_t> files_dropped = 0;
