@@ -113,9 +113,14 @@ def a_trim_and_interrupted_uploads_hide_no_value(site):
     site.tier("sync")
     (stored,) = holders("ann", site.store)
     base, writer, nonce = stored.stem.split("-")
-    os.link(stored, stored.with_stem(f"{base}-{writer}-{nonce[::-1]}"))
+    os.link(stored, stored.with_stem(f"{base}-{writer}-{int(nonce) // 2:020}"))
+    foreign = stored.with_suffix(".bak")
+    os.link(stored, foreign)
     stored.with_name(f".put-{time.time_ns() // 10**6}-00").write_bytes(secret("ann"))
     site.run("topic", "trim", "trimmed", "--before", 1, "--execute")
+    site.wait("the receipt names the object that no broker has written", lambda: remains(
+        erase(site, "trimmed", "ann", "--if-exists", status=1, wait=1), "store", foreign.name))
+    foreign.unlink()
     erase(site, "trimmed", "ann", "--if-exists")
     expect_gone(site, site.store, "ann")
 

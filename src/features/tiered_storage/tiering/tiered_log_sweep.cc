@@ -142,9 +142,16 @@ rt::Task<TieredLog::Done> TieredLog::finish_erasure(Visit* visit) {
   if (!hurries_deletions() || visit->more || !manifest().garbage.empty()) co_return Done();
   const storage::ErasureGoal goal = leading_.erasure.value_or(Erasure()).goal;
   const auto inherited = CO_TRY(co_await visit->store().inherited_prefixes(&manifest()));
-  const auto keys = CO_TRY(co_await visit->store().list_orphans(manifest(), inherited));
-  CO_TRY(
-      co_await tier_->store().sweep(visit->store().prefix(), kAnyAge, {.token = visit->token()}));
+  auto keys = CO_TRY(co_await visit->store().list_orphans(manifest(), inherited));
+  const std::string& prefix = visit->store().prefix();
+  const auto all =
+      CO_TRY(co_await list_all(&tier_->store(), prefix, false, {.token = visit->token()}));
+  // No broker has written these, and none deletes them.
+  for (const objects::Entry& entry : all.entries) {
+    if (entry.key == tier::manifest_key(prefix) || tier::parse_object_key(entry.key)) continue;
+    keys.push_back(entry.key);
+  }
+  CO_TRY(co_await tier_->store().sweep(prefix, kAnyAge, {.token = visit->token()}));
   std::optional<Erasure>& erasure = leading_.erasure;
   if (!erasure || erasure->goal != goal) co_return Done();
   erasure->awaited = false;

@@ -283,7 +283,7 @@ class Search {
   }
 
   void decide_wipe(Node& node, bool is_replica) {
-    BrokerLook look{.compacted = node.compacted || !is_replica};
+    BrokerLook look{.compacted = node.compacted || !is_replica || without_ == Without::kCompaction};
     if (without_ != Without::kWipeAfterChange) {
       look.placement = node.view.placement;
       look.past_changes = node.past_changes;
