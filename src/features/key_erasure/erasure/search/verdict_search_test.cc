@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <string_view>
+#include <span>
 #include <type_traits>
 #include <unordered_set>
 #include <utility>
@@ -14,6 +14,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/crc32c.h"
 #include "erasure/verdict.h"
 #include "erasure/wipe_rule.h"
 
@@ -94,7 +95,7 @@ static_assert(std::has_unique_object_representations_v<World>);
 using WorldBytes = std::array<char, sizeof(World)>;
 struct WorldHash {
   std::size_t operator()(const WorldBytes& bytes) const {
-    return std::hash<std::string_view>()({bytes.data(), bytes.size()});
+    return base::crc32c(std::as_bytes(std::span(bytes)));
   }
 };
 
