@@ -72,8 +72,10 @@ std::optional<record::StoredBatch> cut_if_sparse(const record::BatchView& batch,
   if (2 * choice.count_in(batch.header()) >= batch.header().record_count) return std::nullopt;
   if (!batch.check_crc()) return std::nullopt;
   auto cut = record::filter_batch(batch, choice, {}, contexts);
-  if (!cut || !cut->batch || cut->batch->size() >= batch.size()) return std::nullopt;
-  return std::move(cut->batch);
+  if (!cut) return std::nullopt;
+  std::optional<record::StoredBatch> kept = std::move(cut->batch);
+  if (kept && kept->size() >= batch.size()) kept.reset();
+  return kept;
 }
 
 }  // namespace
