@@ -169,7 +169,7 @@ constexpr Scenario of_regions(std::string_view name, WorldReport (*run)(const Wo
 }
 
 // The comment above a scenario names the promises of docs/guarantees.md that it checks.
-constexpr std::array<Scenario, 48> kScenarios = {{
+constexpr std::array<Scenario, 49> kScenarios = {{
     // Guards: crash
     {.name = "produce-consume",
      .unit = "batches",

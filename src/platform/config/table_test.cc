@@ -31,7 +31,7 @@ TEST(Table, HoldsAllOfKafkasKeys) {
   const auto is_kafkas = [](const Key& key) { return !key.name.starts_with("moldau."); };
   EXPECT_EQ(std::ranges::count_if(keys(Scope::kBroker), is_kafkas), 379 + 2 + 3);
   EXPECT_EQ(std::ranges::count_if(keys(Scope::kTopic), is_kafkas), 38);
-  EXPECT_EQ(keys(Scope::kGroup).size(), 27u);
+  EXPECT_EQ(keys(Scope::kGroup).size(), 31u);
   EXPECT_EQ(keys(Scope::kClientMetrics).size(), 3u);
 }
 
