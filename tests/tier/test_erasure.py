@@ -113,7 +113,7 @@ def a_trim_and_interrupted_uploads_hide_no_value(site):
     site.tier("sync")
     (stored,) = holders("ann", site.store)
     base, writer, nonce = stored.stem.split("-")
-    os.link(stored, stored.with_stem(f"{base}-{writer}-{int(nonce) // 2:020}"))
+    os.link(stored, stored.with_stem(f"{base}-{writer}-{int(nonce) // 2}"))
     foreign = stored.with_suffix(".bak")
     os.link(stored, foreign)
     stored.with_name(f".put-{time.time_ns() // 10**6}-00").write_bytes(secret("ann"))
