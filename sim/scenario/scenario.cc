@@ -289,7 +289,7 @@ constexpr std::array<Scenario, 49> kScenarios = {{
     of_cluster("queue", run_queue, kQueueMarks, 8),
     // Guards: tier, restore
     of_cluster("tier", run_tier, kTierMarks, 9, 200),
-    // Guards: deletion
+    // Guards: erased
     of_cluster("erasure", run_erasure, kErasureMarks, 6),
     // Guards: one-owner, restore, tier
     {.name = "eras",
@@ -300,6 +300,7 @@ constexpr std::array<Scenario, 49> kScenarios = {{
      .seeds_for_marks = 60,
      .required_marks = kEraMarks,
      .needs_cluster = true},
+    // Guards: protected
     {.name = "holds",
      .unit = "records",
      .run = run_holds,

@@ -157,7 +157,7 @@ def a_replica_that_was_moved_away_leaves_nothing(cluster):
     expect_erased(cluster, "moved", "moved", "ann")
 
 
-@guards("deletion")
+@guards("erased")
 def test_an_erasure_clears_or_names_each_place(folder):
     with Cluster(folder, settings=SETTINGS) as cluster:
         plans_and_refusals_write_nothing(cluster)

@@ -7,7 +7,7 @@ from regions import Region
 SETTINGS = {"moldau.journal.bytes": 4 << 20, "moldau.disk.reserve.bytes": 1 << 20}
 
 
-@guards("deletion")
+@guards("erased")
 def test_a_mirror_is_named_and_needs_the_tombstones_of_its_source(folder):
     with Region(folder, "eu", 1, SETTINGS) as eu, Region(folder, "us", 1, SETTINGS) as us:
         eu.create_topic("people", 1, *COMPACTED)

@@ -61,7 +61,7 @@ def fill(site, bucket):
                for path in holders(codec, site[1].data)), "no journal has a value")
 
 
-@guards("deletion")
+@guards("erased")
 def test_no_disk_and_no_object_has_an_erased_value(folder):
     with (S3Server(folder, versioned=False) as s3,
           Site(folder, "main", 3, s3.settings() | SETTINGS) as site):
@@ -144,7 +144,7 @@ def objects_that_no_leader_replaces_are_named(site):
     expect(remains(receipt, "store", "moldau tier remove"), f"{receipt}")
 
 
-@guards("deletion")
+@guards("erased")
 def test_an_erasure_clears_or_names_each_object(folder):
     with Site(folder, "main", 1, SETTINGS) as site:
         a_trim_and_interrupted_uploads_hide_no_value(site)

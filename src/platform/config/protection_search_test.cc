@@ -307,6 +307,7 @@ std::vector<Row> without_row(std::span<const Row> table, std::size_t row) {
   return rest;
 }
 
+// Guards: protected
 TEST(ProtectionSearch, NoChangeOfHoldsOrStorageRemovesAProtectedRecord) {
   ProtectionSearch search(holds_and_storage(), protection_rules(), protection_clamps());
   EXPECT_EQ(search.run(), "");

@@ -409,7 +409,7 @@ class Search {
 // hundred.
 constexpr std::uint8_t kFaults = 1;
 
-// Guards: deletion
+// Guards: erased
 TEST(VerdictSearch, NoOrderOfEventsEndsAsErasedWhileAValueIsLeft) {
   Search search(Without::kNothing);
   search.run(kFaults);
