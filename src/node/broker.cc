@@ -232,6 +232,9 @@ rt::Task<StartResult<void>> Broker::open_storage() {
     co_return std::unexpected(std::move(*problem));
   }
   storage::StorageOptions options = storage_options(config_, store_options_, loops_.size());
+  options.store.has_current_settings = [this](base::Instant now) {
+    return session_lease_.holds(now);
+  };
   auto opened = co_await storage::Storage::open(loops_, std::move(options));
   if (!opened) co_return sentence(opened.error());
   storage_ = std::move(*opened);

@@ -6,6 +6,8 @@
 #include "wire/alter_partition_reassignments_response.h"
 #include "wire/end_txn_request.h"
 #include "wire/end_txn_response.h"
+#include "wire/incremental_alter_configs_request.h"
+#include "wire/incremental_alter_configs_response.h"
 #include "wire/init_producer_id_request.h"
 #include "wire/init_producer_id_response.h"
 #include "wire/look_up_keys_request.h"
@@ -215,6 +217,41 @@ TEST_F(DeposedBroker, StaysUnregisteredUntilItIsRestarted) {
   cluster.stop(leader);
   cluster.restart(leader);
   EXPECT_TRUE(cluster.eventually([&] { return cluster.isr(third, "t").size() == 3; }));
+}
+
+// Guards: protected
+TEST(CutOffLeader, RemovesNoRecordUntilItHasReadTheSettingsThatItHasMissed) {
+  TestCluster cluster({{"log.retention.check.interval.ms", "100"},
+                       {"log.cleaner.backoff.ms", "100"},
+                       {"log.message.timestamp.type", "LogAppendTime"},
+                       {"log.retention.ms", "30000"}});
+  cluster.create("log", {1, 2, 3});
+  cluster.create("free", {1, 2, 3});
+  cluster.create("table", {1, 2, 3},
+                 {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "30000"}});
+  for (const char* topic : {"log", "free", "table", "table"}) {
+    ASSERT_EQ(cluster.produce(1, topic), wire::ErrorCode::kNone);
+  }
+  const std::string log = cluster.bytes(1, "log");
+  const std::string table = cluster.bytes(1, "table");
+  cluster.isolate(1);
+  ASSERT_TRUE(cluster.eventually([&] { return cluster.leads(2, "log"); }));
+  wire::IncrementalAlterConfigsRequest request;
+  for (const char* topic : {"log", "table"}) {
+    request.resources.push_back(
+        {.resource_type = std::to_underlying(metadata::ResourceType::kTopic),
+         .resource_name = topic,
+         .configs = {{.name = "moldau.retention.holds", .value = "case"}}});
+  }
+  const auto held = cluster.ask<wire::IncrementalAlterConfigsResponse>(2, request);
+  for (const auto& one : held.responses) ASSERT_EQ(one.error_code, wire::ErrorCode::kNone);
+  cluster.world.run_for(100s);
+  ASSERT_TRUE(cluster.leads(1, "log"));
+  cluster.isolate(1, false);
+  ASSERT_TRUE(cluster.eventually([&] { return cluster.isr(2, "log").size() == 3; }));
+  EXPECT_TRUE(cluster.eventually([&] { return cluster.bytes(1, "free").empty(); }));
+  EXPECT_EQ(cluster.bytes(1, "log"), log);
+  EXPECT_EQ(cluster.bytes(1, "table"), table);
 }
 
 }  // namespace

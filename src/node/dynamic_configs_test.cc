@@ -337,6 +337,10 @@ constexpr Shown kShown[] = {
 constexpr std::string_view kShownElsewhere[] = {
     // tests/kerberos/test_accepting.py
     "sasl.kerberos.principal.to.local.rules",
+    // tests/cluster/test_protection.py
+    "moldau.retention.holds",
+    "moldau.retention.lock",
+    "moldau.retention.min.ms",
     // tests/cluster/test_rack_commits.py
     "moldau.leader.racks",
     "moldau.min.insync.racks",

@@ -211,7 +211,7 @@ rt::Task<Result<std::size_t>> Log::apply_retention() {
   const base::Offset expired = CO_TRY(co_await find_expired());
   if (log.closing() || log.changing_past() || log.failed()) co_return std::size_t{0};
   if (internal::is_offloaded(log) || copies_log_start(log)) co_return std::size_t{0};
-  if (expired <= log.log_start) {
+  if (expired <= log.log_start || log.awaits_settings()) {
     if (loaded_here) let_go();
     co_return std::size_t{0};
   }

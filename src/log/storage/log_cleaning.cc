@@ -90,7 +90,8 @@ rt::Task<std::optional<internal::DirtyLog>> LogStore::find_dirtiest() {
     if (is_compacted(*log.state_)) {
       const bool usable =
           !log.state_->uncleanable && !state_->committers[key.first]->space().full();
-      const bool put_off = state_->loop->now() < log.state_->cleaning_put_off;
+      const bool put_off =
+          state_->loop->now() < log.state_->cleaning_put_off || log.state_->awaits_settings();
       auto range = log.state_->outage().checked(co_await log.find_dirty());
       if (!range) {
         internal::Mending mending(*log.state_);

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -25,6 +26,8 @@
 namespace moldau::storage {
 
 struct LogStoreOptions {
+  // False while the node may have missed changes of its topics' settings. Any loop calls it.
+  std::function<bool(base::Instant now)> has_current_settings = nullptr;
   // Appended and not yet durable.
   std::size_t pending_bytes_max = std::size_t{64} << 20;
   std::size_t tail_cache_bytes_max = std::size_t{64} << 20;

@@ -49,6 +49,7 @@ bool TierAccess::relies_on_store() const { return log_->state_->tier->note.relie
 TierBasis TierAccess::basis(const Log& log) { return log.state_->tier->basis; }
 bool TierAccess::is_saved() const { return log_->state_->tier->saved; }
 bool TierAccess::is_loaded() const { return log_->state_->prepared; }
+bool TierAccess::awaits_settings() const { return log_->state_->awaits_settings(); }
 
 rt::Task<Result<void>> TierAccess::save(Standing standing) const {
   co_return co_await internal::change_tier_note(log_->state_.get(), {.standing = standing});

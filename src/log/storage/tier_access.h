@@ -70,6 +70,8 @@ class TierAccess {
   [[nodiscard]] rt::Task<Result<void>> load() const;
   void release() const;
   [[nodiscard]] bool is_loaded() const;
+  // The log's settings may be outdated, so no record may expire by them.
+  [[nodiscard]] bool awaits_settings() const;
 
   // read() and aborted() cover only offsets that the local log has.
   [[nodiscard]] rt::Task<Result<ReadResult>> read(ReadRequest request) const;

@@ -624,7 +624,7 @@ rt::Task<TieredLog::Done> TieredLog::claim(Visit* visit) {
 rt::Task<TieredLog::Done> TieredLog::expire(Visit* visit) {
   const config::TopicConfig& config = visit->config();
   // Else the log's own retention moves the log start, and the manifest follows.
-  const bool retains = log_->options().cleanup_delete &&
+  const bool retains = log_->options().cleanup_delete && !access_.awaits_settings() &&
                        (log_->log_start_offset() < log_->local_log_start_offset() ||
                         (!config.cleanup_compact && !config.remote_copy_disabled));
   const auto terms = [&] {
@@ -653,7 +653,10 @@ rt::Task<TieredLog::Done> TieredLog::expire(Visit* visit) {
       expiry.drop_from_page(next, page);
     }
     // The visit has the settings from its beginning, and a hold may have come since.
-    if (log_->options().protected_age > config.protection.protected_age()) co_return Done();
+    if (log_->options().protected_age > config.protection.protected_age() ||
+        (retains && access_.awaits_settings())) {
+      co_return Done();
+    }
     expiry.finish(next);
     visit->more = visit->more || expiry.needs_page(next);
     CO_TRY(co_await commit(visit, std::move(next)));

@@ -201,7 +201,7 @@ bool LogCleaner::gives_up() const {
   return log_->failed() || log_->closing() || log_->changing_past() || log_->move != nullptr ||
          range_.truncations != log_->truncations || !log_->options->cleanup_compact ||
          log_->options->compaction_suspended || log_->committer->space().full() ||
-         log_->options->protected_age > range_.protected_age ||
+         log_->options->protected_age > range_.protected_age || log_->awaits_settings() ||
          log_->store->cleaning.stop_requested();
 }
 

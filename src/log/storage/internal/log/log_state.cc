@@ -249,4 +249,10 @@ void LogState::remember_cursor(const ReadCursor& cursor) {
   next_cursor = static_cast<std::uint8_t>((next_cursor + 1) % kCursorsMax);
 }
 
+bool LogState::awaits_settings() const {
+  const auto& is_current = store->options.has_current_settings;
+  return !options->follows && is_current && !is_current(store->loop->now()) &&
+         !committer->space().full();
+}
+
 }  // namespace moldau::storage::internal

@@ -83,6 +83,9 @@ struct LogState : TailOwner {
   LogState(StoreState& owner, Committer& commits, LogSpec wanted);
 
   [[nodiscard]] bool failed() const { return failure != nullptr; }
+  // A leader that hung or is cut off may not know of a hold or a longer retention. If it removed
+  // records and led again, its followers would remove them too. A full disk does not wait.
+  [[nodiscard]] bool awaits_settings() const;
   // The only way to another state.
   void step(LogEvent event);
   [[nodiscard]] bool is_open() const { return status_ == LogStatus::kOpen; }
