@@ -24,7 +24,7 @@ namespace moldau::broker {
 
 std::vector<metadata::TopicRule> built_in_topic_rules() {
   return {&links::check_link_keys, &links::check_merge_kind, &links::check_linked_residency,
-          &registry::check_schemas_topic};
+          &links::check_mirrored_protection, &registry::check_schemas_topic};
 }
 
 const controller::LinkPolicy& built_in_link_policy() { return links::controller_policy(); }

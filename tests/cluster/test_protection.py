@@ -73,15 +73,20 @@ def test_a_hold_outlasts_settings_a_move_and_a_new_leader(folder):
         cluster.run("topic", "alter", *shrinking, "--replication-factor", 3)
         cluster.leader("by-age").stop()
         cluster.start()
+        for topic in shrinking:
+            cluster.run("topic", "fork", topic, f"{topic}-fork")
         wait_for_clean_up(cluster, "free")
         for topic in shrinking:
             expect(values(cluster, topic) == VALUES, f"{topic} has lost records")
+            expect(values(cluster, f"{topic}-fork") == VALUES, f"its fork has lost those of {topic}")
 
         refuses(cluster, "has no hold case-1", "topic", "hold", "by-age", "case-1", "--release")
         for topic, hold, rest in (("by-age", "case-2", []), ("by-size", "case-1", []),
                                   ("table", "case-1", VALUES[-1:])):
             said = cluster.run("topic", "hold", topic, hold, "--release").stdout
             expect("count again" in said, said)
+            cluster.wait("the setting is gone", lambda t=topic: HOLDS not in cluster.query(
+                "topic", "describe", t)[0]["configs"])
             cluster.wait(f"{topic} shrinks", lambda t=topic, r=rest: values(cluster, t) == r)
         cluster.run("topic", "delete", *shrinking)
 
@@ -123,6 +128,11 @@ def test_a_lock_only_rises_and_ends_with_notice(folder):
         refuses(cluster, "no lock", *lock, "--end")
         refuses(cluster, "LogAppendTime", *lock, "--for", "2d")
         cluster.run("config", "set", "topic", "ledger", "message.timestamp.before.max.ms=1d")
+        cluster.run("config", "set", "topic", "ledger", f"{MINIMUM}=30d")
+        refuses(cluster, f"{MINIMUM}=2d", *lock, "--for", "2d", "--execute")
+        cluster.run("config", "set", "topic", "ledger", f"{MINIMUM}=2d")
+        said = cluster.run("produce", "ledger", "-T", "-1h", text="kept\n").stderr
+        expect("delete" not in said, said)
         expect("--execute" in cluster.run(*lock, "--for", "2d").stdout, "the plan")
         expect(not retention(cluster, "ledger")["locked"], "the plan has locked it")
         cluster.run(*lock, "--for", "2d", "--execute")
@@ -130,10 +140,12 @@ def test_a_lock_only_rises_and_ends_with_notice(folder):
         refuses(cluster, "cannot be removed", "config", "unset", "topic", "ledger", LOCK)
         refuses(cluster, "cannot end at", "config", "set", "topic", "ledger", f"{LOCK}=1")
         refuses(cluster, "protected", "topic", "trim", "ledger", "--before", "end", "--execute")
+        refuses(cluster, "protected", "topic", "trim", "ledger", "--before", "end")
         cluster.run(*lock, "--for", "3d", "--execute")
         words = "each record stays at least 3d; locked without an end"
         for shown in (cluster.run("topic", "describe", "ledger").stdout,
                       cluster.run("check", "--json", status=None).stdout,
+                      cluster[1].get("/v1/cluster")[1],
                       cluster[1].get("/v1/topics/ledger/settings")[1]):
             expect(words in shown, shown)
         earliest = time.time() * 1000 + 3 * DAY_MS

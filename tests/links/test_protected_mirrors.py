@@ -2,6 +2,7 @@
 
 from harness import expect
 from regions import Region, merge_all, wait_until_merged
+from test_failback import member
 from test_tables import COMPACT, diverge
 
 HOLDS, MINIMUM, LOCK = (f"moldau.retention.{key}" for key in ("holds", "min.ms", "lock"))
@@ -38,6 +39,10 @@ def test_a_link_adds_holds_and_raises_but_never_releases_lowers_or_locks(folder)
         configure(eu, "bets", f"{HOLDS}=of-eu", f"{MINIMUM}=2d", STAMPED)
         both = (["of-us", "of-eu"], 2 * DAY_MS)
         us.wait("the mirror follows", lambda: retention(us, "bets") == (*both, False))
+        us.refuses("had the hold of-eu", "topic", "hold", "bets", "of-eu", "--release")
+        us.refuses("at the source first", "config", "set", "topic", "ledger", f"{MINIMUM}=1d")
+        us.run("topic", "hold", "bets", "brief")
+        us.run("topic", "hold", "bets", "brief", "--release")
         us.run("topic", "lock", "bets", "--for", "2d", "--execute")
 
         us.run("link", "rehearse", "eu")
@@ -52,6 +57,53 @@ def test_a_link_adds_holds_and_raises_but_never_releases_lowers_or_locks(folder)
         us.run("link", "switchover", "eu")
         expect(retention(us, "bets") == (*both, True), retention(us, "bets"))
         expect(us.values("bets") == ["a", "b", "c"], "the switchover has repeated the trim")
+
+
+def test_a_mirror_is_released_after_its_source_and_says_what_it_lacks(folder):
+    eager = {"log.retention.check.interval.ms": 100}
+    with Region(folder, "eu") as eu, Region(folder, "us", settings=eager) as us:
+        for topic in ("bets", "again"):
+            eu.create_topic(topic, 1, "--config", f"{HOLDS}=case-1", "--config", "retention.ms=1h")
+        eu.write("bets", ["old"], "-T", "-2d")
+        us.link_from(eu, "bets|again")
+        us.wait_for_no_lag("eu", "bets", "again")
+        us.refuses("link alter eu --own-settings message.timestamp.type",
+                   "topic", "lock", "bets", "--for", "1d")
+        configure(eu, "bets", "retention.ms=-1")
+        for topic in ("bets", "again"):
+            eu.run("topic", "hold", topic, "case-1", "--release")
+        us.wait("the mirror may be released",
+                lambda: us.run("topic", "hold", "bets", "case-1", "--release"))
+        eu.run("topic", "delete", "again")
+        eu.create_topic("again", 1)
+        us.wait_for_state("eu", "again", "stopped", "refuses to delete the topic")
+
+        us.run("link", "alter", "eu", "--own-settings", HOLDS)
+        configure(eu, "bets", f"{HOLDS}=case-2", "retention.ms=1h")
+        us.wait("the mirror's copy expires", lambda: not us.values("bets"))
+        said = us.run("link", "switchover", "eu", "--topic", "bets")
+        expect("may lack records" in said.stderr and "Nothing was lost" not in said.stdout, said)
+
+
+def test_a_hold_that_comes_while_a_table_fails_back_keeps_all_its_records(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        def side_topics():
+            return sorted(each["topic"] for each in eu.query("topic", "list")
+                          if "diverged" in each["topic"])
+
+        diverge(eu, us, *COMPACT)
+        before = eu.values("players")
+        eu.create_topic("other", 1)
+        eu.run("consume", "players", "--group", "cache", "--from", "beginning", "--exit")
+        with member(eu, "cache", "other"):
+            eu.link_from(us, "players", "--groups", "")
+            eu.wait_for_state("us", "players", "failing-back", "has members")
+            eu.wait("the tail is saved", lambda: [
+                eu.values(side) for side in side_topics()] == [before[2:]])
+            eu.run("topic", "hold", "players", "case-1")
+        eu.wait("it has failed back", lambda: eu.table("players").get("fay"))
+        saved = [(eu.values(side), retention(eu, side)[0]) for side in side_topics()]
+        expect((before, ["case-1"]) in saved, saved)
 
 
 def test_failing_back_saves_a_protected_table_in_a_protected_side_topic(folder):

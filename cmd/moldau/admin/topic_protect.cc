@@ -159,6 +159,19 @@ client::ClientResult<config::Protection> planned_lock(const ProtectOptions& opti
       return client::fail(client::ClientErrorKind::kUsage,
                           "--for needs a time with its unit, such as 1825d or 12h");
     }
+    if (ms < protection.minimum.count()) {
+      const std::string key(config::kMinRetentionKey);
+      const std::string advice =
+          protection.is_locked(now)
+              ? "under its lock it can only rise"
+              : "a lock never lowers it; to lower it, run first: moldau config set topic " +
+                    options.topic + " " + key + "=" + options.minimum;
+      return client::fail(
+          wire::ErrorCode::kPolicyViolation,
+          "topic " + options.topic + " has " + key + "=" +
+              survey::explained_value(key, std::to_string(protection.minimum.count())) + ", and " +
+              advice);
+    }
     protection.minimum = base::Milliseconds64(ms);
     protection.lock_end = config::kEndlessLock;
     return protection;

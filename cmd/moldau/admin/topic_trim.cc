@@ -8,11 +8,13 @@
 #include <memory>
 
 #include "client/admin.h"
+#include "client/settings_admin.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/start_position.h"
 #include "cmd/moldau/common/topic_lookup.h"
 #include "cmd/moldau/usage/value_checks.h"
+#include "survey/protection_text.h"
 
 namespace moldau::cmd {
 namespace {
@@ -120,6 +122,19 @@ void print_cuts(const TrimPlan& plan, const TrimOptions& options, bool done) {
   if (!options.execute) std::cout << "Nothing was deleted. Add --execute to do it.\n";
 }
 
+// A plan must not promise what the brokers would refuse. A user who may not read the topic's
+// settings still gets it.
+rt::Task<ClientResult<void>> check_unprotected(client::Cluster* cluster, std::string topic) {
+  const auto settings =
+      co_await client::SettingsAdmin(*cluster).describe_one(client::ConfigResource::kTopic, topic);
+  const std::string text = settings ? survey::protection_text(survey::protection_in(*settings),
+                                                              cluster->loop().wall_now())
+                                    : "";
+  if (text.empty()) co_return ClientResult<void>();
+  co_return client::fail(wire::ErrorCode::kPolicyViolation,
+                         "topic " + topic + " cannot be trimmed, because it is protected: " + text);
+}
+
 rt::Task<int> trim_topic(client::Cluster& cluster, const TrimOptions& options) {
   const auto before = parse_start("--before", options.before, cluster.loop().wall_now());
   if (!before) co_return failed(before.error());
@@ -131,6 +146,10 @@ rt::Task<int> trim_topic(client::Cluster& cluster, const TrimOptions& options) {
   if (!topic) co_return failed(co_await with_similar_topic(&cluster, name, topic.error()));
   const auto plausible = co_await reject_time_as_offset(&cluster, *before, {name});
   if (!plausible) co_return failed(plausible.error());
+  if (!options.execute) {
+    const auto allowed = co_await check_unprotected(&cluster, options.name);
+    if (!allowed) co_return failed(allowed.error());
+  }
   auto plan = co_await plan_trim(cluster, options, *topic, *before);
   if (!plan) co_return failed(plan.error());
   if (options.execute) co_await carry_out(cluster, *topic, *plan);

@@ -112,7 +112,7 @@ void warn_of_deletions(const Claims& claims) {
   print_error(
       "the source has deleted old records of " + some_topics(claims.topics_untrimmed) +
       " that stay here, since this cluster may keep or read them on purpose. If consumers must not "
-      "get them, use moldau topic trim.");
+      "get them, use moldau topic trim, which a topic with a hold or a minimum refuses.");
 }
 
 using LinkAccess = decltype(wire::DescribeLinksResponse::Link::access);
@@ -349,7 +349,7 @@ void print_failed_over(const LinkOptions& options, const client::FailoverClaims&
          "A group whose first commit the link has not seen has no offsets here: start it with "
          "auto.offset.reset=earliest, or it skips records.\n"
          "Records that were deleted at the source with moldau topic trim are still here: trim "
-         "them again.\n"
+         "them again, unless a hold or a minimum protects them.\n"
          "Remove the local state of a Kafka Streams application before you start it here.\n"
          "A job with checkpoints, as in Flink or Spark, does not write its lost output again: "
          "start it from a checkpoint that is older than the loss.\n"

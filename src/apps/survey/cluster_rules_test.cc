@@ -178,6 +178,7 @@ TEST(ClusterRules, ProtectedTopicsAreNotedAndNamedAtAFullDisk) {
   facts.topics["orders"]["moldau.retention.holds"] = "case-1";
   EXPECT_TRUE(check_cluster(facts).back().why.contains("keep their records: orders"));
   facts.health.clear();
+  facts.topics["orders"]["retention.ms"] = "-1";
   EXPECT_EQ(rules_of(facts), Rules{"retention-held"});
 }
 

@@ -69,6 +69,9 @@ TEST(Remedies, ARetentionForAllTopicsNamesTheLossAndHowToSpareATopic) {
   const std::string own = fix_for(facts, "endless-retention", "orders");
   EXPECT_TRUE(warns_first(own)) << own;
   EXPECT_TRUE(own.ends_with("moldau config set topic orders retention.ms=30d")) << own;
+  facts.topics["orders"]["retention.bytes"] = "1000000000000";
+  facts.topics["orders"]["moldau.retention.min.ms"] = "3456000000";
+  EXPECT_TRUE(fix_for(facts, "endless-retention", "orders").ends_with("retention.ms=40d"));
 }
 
 TEST(Remedies, EveryFixThatDeletesRecordsSaysSoFirst) {

@@ -238,8 +238,11 @@ void endless_topics(const CheckFacts& facts, Findings& found) {
     const bool spares_disk = text_of_topic(facts, name, "remote.storage.enable") == "true" &&
                              (number_of_topic(facts, name, "local.retention.ms") >= 0 ||
                               number_of_topic(facts, name, "local.retention.bytes") >= 0);
+    // No retention helps under a hold, which has its own finding.
+    if (!text_of_topic(facts, name, config::kHoldsKey).empty()) continue;
     if (deletes && !spares_disk && number_of_topic(facts, name, "retention.ms") == -1 &&
-        number_of_topic(facts, name, "retention.bytes") == -1) {
+        (number_of_topic(facts, name, "retention.bytes") == -1 ||
+         number_of_topic(facts, name, config::kMinRetentionKey) > 0)) {
       endless.add(facts, name, "retention.ms");
     }
   }
@@ -249,16 +252,20 @@ void endless_topics(const CheckFacts& facts, Findings& found) {
          .rule = "endless-retention",
          .where = some_of(names),
          .what = counted(names.size(), "topic keeps", "topics keep") + " records for ever" + level,
-         .why = "retention.ms and retention.bytes are both -1, so the disk fills over time.",
+         .why =
+             "retention.ms is -1, and no retention.bytes is in force, so the disk fills over time.",
          .fix = std::move(fix)});
   };
   if (!endless.own.empty()) {
     const std::string& name = endless.own[0];
+    constexpr std::int64_t kDayMs = 86'400'000;
+    const std::int64_t minimum = number_of_topic(facts, name, config::kMinRetentionKey).value_or(0);
+    const std::string days = std::to_string(std::max<std::int64_t>(30, (minimum - 1) / kDayMs + 1));
     add(endless.own, "",
-        "this deletes the records of " + name +
-            " that are older than 30 days. To spare them, leave retention.ms=-1. Otherwise: moldau "
+        "this deletes the records of " + name + " that are older than " + days +
+            " days. To spare them, leave retention.ms=-1. Otherwise: moldau "
             "config set topic " +
-            name + " retention.ms=30d");
+            name + " retention.ms=" + days + "d");
   }
   if (endless.inheriting.empty()) return;
   const auto unlimited = [](const config::TopicConfig& defaults) {

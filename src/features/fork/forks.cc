@@ -6,11 +6,12 @@
 #include <utility>
 #include <vector>
 
+#include "apis/admin/config_resources.h"
 #include "apis/ask_partitions.h"
 #include "apis/may.h"
 #include "apis/security/residency_gate.h"
 #include "config/link_filling.h"
-#include "config/protection.h"
+#include "config/protection_rules.h"
 #include "controller/topic_name.h"
 #include "fork/fork_stagings.h"
 #include "fork/staged_logs.h"
@@ -97,6 +98,28 @@ rt::Task<PlannedFork> plan_fork_here(ApiContext* shard, base::TopicIdPartition i
   co_return plan;
 }
 
+// A fork is a working copy, which its maker must be able to delete. In place of the protection it
+// gets the limits that are in force under it, since the stored ones may delete its records at once.
+config::Values settings_of_fork(const config::Layers& layers, config::Values settings) {
+  const config::TopicConfig stored = config::resolve_topic(layers, settings);
+  const config::TopicConfig in_force = config::protect(stored);
+  std::erase_if(settings, [](const auto& one) { return config::is_protection_key(one.first); });
+  const auto take = [&settings](const char* key, std::int64_t from, std::int64_t to) {
+    if (from != to) settings[key] = std::to_string(to);
+  };
+  if (stored.cleanup_delete) {
+    take("retention.ms", stored.retention_time.count(), in_force.retention_time.count());
+    take("retention.bytes", stored.retention_bytes, in_force.retention_bytes);
+  }
+  if (stored.cleanup_compact) {
+    take("min.compaction.lag.ms", stored.min_compaction_lag.count(),
+         in_force.min_compaction_lag.count());
+    take("max.compaction.lag.ms", stored.max_compaction_lag.count(),
+         in_force.max_compaction_lag.count());
+  }
+  return settings;
+}
+
 rt::Task<wire::PlanForkResponse> plan_fork(ApiContext* shard, RequestContext context,
                                            wire::PlanForkRequest request) {
   const ImagePtr image = shard->image();
@@ -121,10 +144,8 @@ rt::Task<wire::PlanForkResponse> plan_fork(ApiContext* shard, RequestContext con
   questions = co_await ask_partitions(*shard, std::move(questions), &plan_fork_here);
   for (auto& question : questions) response.partitions.push_back(std::move(question.answer));
   if (topic == nullptr) co_return response;
-  for (const auto& [name, value] :
-       image->configs(metadata::ResourceType::kTopic, request.topic.view())) {
-    // A fork is a working copy, which its maker must be able to delete.
-    if (config::is_protection_key(name)) continue;
+  const auto& settings = image->configs(metadata::ResourceType::kTopic, request.topic.view());
+  for (const auto& [name, value] : settings_of_fork(layers_of(*shard, *image), settings)) {
     response.configs.push_back({.name = name, .value = value});
   }
   co_return response;

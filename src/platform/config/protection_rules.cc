@@ -170,11 +170,17 @@ ProtectionRefusal lock_has_true_times(const ProtectedRequest& request) {
       own.timestamp_before_max <= kLockedBackdatingMax) {
     return std::nullopt;
   }
+  const std::string of_mirror =
+      " This topic is a mirror, whose link would take that setting back. So first add its name to "
+      "the link's own settings: `moldau link alter " +
+      std::string(text_at(request.after, kLinkNameKey)) + " --own-settings " +
+      std::string(kTimestampTypeKey) + "`.";
   return "A topic with " + std::string(kRetentionLockKey) + " needs its own " +
          std::string(kTimestampTypeKey) + "=LogAppendTime, or its own " +
          std::string(kBackdatingKey) + " of at most " +
          std::to_string(kLockedBackdatingMax.count()) +
-         " (a day). Otherwise a producer's wrong clock would make records expire early.";
+         " (a day). Otherwise a producer's wrong clock would make records expire early." +
+         (is_copying(topic_link_of(request.after).state) ? of_mirror : "");
 }
 
 constexpr auto kProtectionClamps = std::to_array<ProtectionClamp>(

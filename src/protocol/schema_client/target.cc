@@ -101,7 +101,12 @@ rt::Task<> refresh_settings(client::Cluster* cluster, Target* target) {
   read("message.timestamp.after.max.ms", target->timestamp_after_max_ms);
   const std::string policy = text("cleanup.policy");
   target->compacted = policy.contains("compact");
-  if (!policy.contains("delete")) target->retention_ms = target->retention_bytes = -1;
+  if (!policy.contains("delete") || !text("moldau.retention.holds").empty())
+    target->retention_ms = target->retention_bytes = -1;
+  std::int64_t minimum_ms = -1;
+  read("moldau.retention.min.ms", minimum_ms);
+  if (minimum_ms > 0) target->retention_bytes = -1;
+  if (target->retention_ms >= 0) target->retention_ms = std::max(target->retention_ms, minimum_ms);
   target->log_append_time = text("message.timestamp.type") == "LogAppendTime";
   target->demands_key_schema = demands("moldau.schema.key");
   target->demands_value_schema = demands("moldau.schema.value");

@@ -25,7 +25,7 @@ struct Target {
   bool described = false;
   std::size_t batch_bytes_max = SIZE_MAX;
   bool compacted = false;
-  // This and retention_bytes are -1 unless cleanup.policy has delete.
+  // This and retention_bytes are -1 unless cleanup.policy has delete. Holds and a minimum count.
   std::int64_t retention_ms = 604'800'000;
   std::int64_t retention_bytes = -1;
   bool log_append_time = false;

@@ -7,6 +7,7 @@
 
 #include "client/link_admin.h"
 #include "client/reassignment_admin.h"
+#include "config/protection.h"
 #include "metadata/rack_tags.h"
 #include "rt/work.h"
 #include "survey/cluster_rules.h"
@@ -40,6 +41,8 @@ rt::Task<> add_judged_settings(Call* call, survey::CheckFacts* facts) {
   std::vector<std::string> keys = survey::MinIsr::keys();
   keys.insert(keys.end(), {"unclean.leader.election.enable", "cleanup.policy", "retention.ms",
                            "retention.bytes", "moldau.link.state"});
+  for (const auto key : {config::kHoldsKey, config::kMinRetentionKey, config::kRetentionLockKey})
+    keys.emplace_back(key);
   const auto topics = facts->cluster.visible_topics();
   for (std::size_t at = 0; at < topics.size();) {
     wire::DescribeConfigsRequest request;

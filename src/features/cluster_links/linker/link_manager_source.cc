@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/number_text.h"
+#include "config/protection.h"
 #include "linker/link_manager.h"
 #include "linker/link_pattern.h"
 #include "links/settings_plan.h"
@@ -84,7 +85,11 @@ void take_surveyed_settings(const links::Survey& survey, std::vector<links::Sour
 // -1 if that setting deletes nothing.
 std::int64_t retention_by(const links::SourceTopic& topic, std::string_view key) {
   if (!config::text_at(topic.settings, "cleanup.policy").contains("delete")) return -1;
-  return base::parse_integer(config::text_at(topic.settings, key)).value_or(-1);
+  const std::int64_t limit = base::parse_integer(config::text_at(topic.settings, key)).value_or(-1);
+  const config::Protection protection = config::protection_of(topic.settings);
+  const std::int64_t age = protection.protected_age().count();
+  if (limit < 0 || age == 0) return limit;
+  return protection.is_held() || key == "retention.bytes" ? -1 : std::max(limit, age);
 }
 
 // What lies before a mirror that has the source's retention.bytes has expired at the source too.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/number_text.h"
+#include "config/protection.h"
 #include "config/residency.h"
 #include "links/link_keys.h"
 #include "links/plan.h"
@@ -229,6 +230,19 @@ void tell_access(ToldLink& told, const LinkSpec& link, const LinkNote* note) {
   }
 }
 
+// Many problems advise to delete or replace the topic.
+void tell_protection(ToldTopic& told, const metadata::Image& image) {
+  const bool halted = told.state == word::kStopped || told.state == word::kRefused ||
+                      told.problem.starts_with(kTwoWriters);
+  if (!halted || told.problem.empty()) return;
+  const config::Values& settings = image.configs(metadata::ResourceType::kTopic, told.name.view());
+  if (!config::protection_of(settings).is_protected()) return;
+  told.problem +=
+      " (This cluster refuses to delete the topic while it has a hold or a minimum; see: moldau "
+      "topic describe " +
+      told.name.value() + ")";
+}
+
 void sum_up(ToldLink& told, const LinkSpec& link, const LinkNote* note) {
   std::size_t copied = 0;
   const ToldTopic* halted = nullptr;
@@ -320,6 +334,7 @@ ToldLink describe_link(const metadata::Image& image, const LinkSpec& link, const
     topic.problem = noted->problem;
     if (topic.state == word::kStarting) topic.lag_records = -1;
   }
+  for (ToldTopic& topic : told.topics) tell_protection(topic, image);
   std::ranges::sort(told.topics, {}, &ToldTopic::name);
   if (note == nullptr && told.topics.empty()) told.lag_records = -1;
   tell_access(told, link, note);

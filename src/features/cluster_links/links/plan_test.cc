@@ -552,6 +552,26 @@ TEST_F(LinkPlan, AMirrorThatCannotGrowNorTakeAPolicyKeepsItsRecordsAndTakesTheRu
   EXPECT_TRUE(instead_of(instead_of(mirror().changes.at(0)).at(0)).empty());
 }
 
+TEST_F(LinkPlan, AMirrorThatCannotTakeAHoldDoesNotTakeTheRetentionThatItLifts) {
+  make_mirror(LinkState::kMirror);
+  source_.settings = {
+      {"moldau.retention.holds", "case-1"}, {"retention.ms", "9"}, {"max.message.bytes", "77"}};
+  // A cluster with an older node refuses each change that has the hold.
+  std::vector<Change> changes = mirror().changes;
+  while (!changes.empty()) {
+    const Change change = changes.back();
+    changes.pop_back();
+    if (!settings_after({}, change).contains("moldau.retention.holds")) {
+      store(change);
+      continue;
+    }
+    for (Change& other : plan_fallback(situation(), link_, local(), source_, change))
+      changes.push_back(std::move(other));
+  }
+  EXPECT_EQ(local().get("retention.ms"), "-1");
+  EXPECT_EQ(local().get("max.message.bytes"), "77");
+}
+
 TEST_F(LinkPlan, ATableThatFailsBackGetsNoRetentionFromItsNewSource) {
   put("cleanup.policy", "compact");
   promote_source(id_numbered(1), {Offset(7)});

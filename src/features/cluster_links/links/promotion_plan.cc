@@ -86,6 +86,7 @@ Change begin_term(const Situation& situation, const LocalTopic& topic) {
   drop_copied_defaults(change, next, situation, topic);
   topic.write(change, next);
   drop_copied_cut(change, topic);
+  note_source_protection(change, topic.settings(), {});
   return change;
 }
 
@@ -100,9 +101,11 @@ bool was_compared_as_table(const Saving& saving) {
 
 // A table is cut to nothing, so its tail begins where the source has not shown the same log.
 // Nothing when the boundary is there already.
-std::optional<Change> lower_boundary(const LocalTopic& topic,
+std::optional<Change> lower_boundary(const Situation& situation, const LocalTopic& topic,
                                      const std::vector<std::size_t>& with_tail) {
-  TopicState next = topic.stored();
+  // A side topic that exists begins at the old boundary. The next step has the next name.
+  const bool has_side_topic = situation.image->topic(side_topic_name(topic)) != nullptr;
+  TopicState next = has_side_topic ? topic.next_step(topic.stored().phase) : topic.stored();
   auto& saving = std::get<Saving>(next.phase);
   Offsets& boundary = saving.boundary;
   // The source may have compacted away what a protected table still has, so all of that is saved.
@@ -203,9 +206,10 @@ std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topi
     if (base::planted(base::PlantedBug::kTailKept)) truncate_to.back() = reports[i]->end;
   }
   if (!with_tail.empty()) {
-    const auto lowered = compacted ? lower_boundary(topic, with_tail) : std::nullopt;
+    const auto lowered = compacted ? lower_boundary(situation, topic, with_tail) : std::nullopt;
     const Change first = lowered ? *lowered : create_side_topic(topic, boundary);
     if (auto steps = await_side_topic(situation, topic, first, with_tail)) return std::move(*steps);
+    if (lowered) return {*lowered};
   }
   // No offset is above the boundary's, so this much fits. Rewinding::end_of() knows the rest.
   if (!can_store(truncate_to)) truncate_to.resize(boundary.size());

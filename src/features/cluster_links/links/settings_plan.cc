@@ -77,6 +77,11 @@ bool is_needed_by_lock(const config::Values& settings, std::string_view key) {
          config::protection_of(settings).lock_end.has_value();
 }
 
+// The source's limits delete protected records unless its holds and its minimum come with them.
+bool decides_cleanup(std::string_view key) {
+  return lists_setting(kCleanupSettings, key) || concerns_protection(key);
+}
+
 SettingNames own_settings_of(const LinkSpec& link) {
   return config::split_list(link.get(wire::link_setting::kOwnSettings));
 }
@@ -200,9 +205,8 @@ std::vector<Change> independent_parts(const Change& whole) {
   std::map<std::string_view, Change> named;
   for (const auto& setting : whole.settings) {
     std::string_view name = setting.name;
-    if (lists_setting(kCleanupSettings, name)) name = kCleanupSettings.front();
-    const auto [part, is_new] = named.try_emplace(
-        is_mirrored_key(name) || config::is_protection_key(name) ? name : "~last", whole);
+    if (decides_cleanup(name)) name = kCleanupSettings.front();
+    const auto [part, is_new] = named.try_emplace(is_mirrored_key(name) ? name : "~last", whole);
     if (is_new) part->second.settings.clear();
     part->second.settings.push_back(setting);
   }
@@ -251,6 +255,7 @@ void take_settings(Change& change, TopicState& next, const Situation& situation,
 
   std::erase_if(wanted, [&](const auto& one) { return !follows(one.first); });
   raise_protection(change, stored, wanted);
+  note_source_protection(change, stored, wanted);
   std::erase_if(wanted, [](const auto& one) { return config::is_protection_key(one.first); });
   for (const auto& [key, value] : wanted) {
     const auto now = stored.find(key);
@@ -364,9 +369,8 @@ std::vector<std::string> setting_remarks(const Situation& situation, const LinkS
 bool leaves_old_policy(const LocalTopic& mirror, const Change& refused) {
   return config::is_copying(mirror.state()) && refused.topic_id == mirror.id() &&
          !refused.settings.empty() &&
-         std::ranges::all_of(refused.settings, [](const auto& setting) {
-           return lists_setting(kCleanupSettings, setting.name);
-         });
+         std::ranges::all_of(refused.settings,
+                             [](const auto& setting) { return decides_cleanup(setting.name); });
 }
 
 std::vector<Change> plan_fallback(const Situation& situation, const LinkSpec& link,

@@ -1,5 +1,6 @@
 #include "links/topic_rules.h"
 
+#include <algorithm>
 #include <string>
 
 #include "config/lineage_settings.h"
@@ -7,6 +8,7 @@
 #include "config/topic_config.h"
 #include "link_state/linked_topic.h"
 #include "links/link_spec.h"
+#include "links/protection_plan.h"
 #include "metadata/derived_topic.h"
 
 namespace moldau::links {
@@ -53,6 +55,19 @@ std::string copy_outside(const metadata::TopicProposal& change, const config::Re
            reader.cluster_id + " --topic " + std::string(change.name);
   }
   return {};
+}
+
+// Empty unless the change takes away some of the protection that the source has.
+std::string dropped_protection(const metadata::TopicProposal& change) {
+  const config::Protection source = noted_source_protection(change.before.settings);
+  const config::Protection before = config::protection_of(change.before.settings);
+  const config::Protection after = config::protection_of(change.after.settings);
+  for (const std::string& hold : source.holds) {
+    if (std::ranges::count(before.holds, hold) > std::ranges::count(after.holds, hold))
+      return "the hold " + hold;
+  }
+  if (after.minimum >= std::min(before.minimum, source.minimum)) return {};
+  return std::string(config::kMinRetentionKey) + "=" + std::to_string(source.minimum.count());
 }
 
 }  // namespace
@@ -103,6 +118,26 @@ std::optional<metadata::TopicError> check_linked_residency(const metadata::Topic
   if (why.empty()) why = copy_outside(change, rule);
   if (why.empty()) return std::nullopt;
   return metadata::TopicError{.code = wire::ErrorCode::kPolicyViolation, .message = std::move(why)};
+}
+
+std::optional<metadata::TopicError> check_mirrored_protection(
+    const metadata::TopicProposal& change) {
+  if (change.author != metadata::TopicProposal::Author::kClient) return std::nullopt;
+  const config::Values& settings = change.before.settings;
+  const std::string dropped = dropped_protection(change);
+  if (dropped.empty() || !config::is_copying(config::topic_link_of(settings).state))
+    return std::nullopt;
+  // A paused link counts, since it goes on later.
+  const std::string link(link_of(settings));
+  if (!find_link(change.image, link)) return std::nullopt;
+  const std::string name(change.name);
+  return metadata::TopicError{
+      .code = wire::ErrorCode::kPolicyViolation,
+      .message = "Topic " + name + " is a mirror, and its source had " + dropped +
+                 " when the link " + link +
+                 " last looked. Change it at the source first; a running link sees that within a "
+                 "minute. If the source is gone, run first: moldau link failover " +
+                 link + " --topic " + name};
 }
 
 }  // namespace moldau::links

@@ -20,5 +20,9 @@ namespace moldau::links {
 // of the topic from which the records come.
 [[nodiscard]] std::optional<metadata::TopicError> check_linked_residency(
     const metadata::TopicProposal& change);
+// Rejects a client's change that takes from a mirror a hold or a minimum that its source still has.
+// The link would bring it back, but not the records that have gone meanwhile.
+[[nodiscard]] std::optional<metadata::TopicError> check_mirrored_protection(
+    const metadata::TopicProposal& change);
 
 }  // namespace moldau::links

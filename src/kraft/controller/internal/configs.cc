@@ -339,7 +339,9 @@ std::expected<Changed, ApiError> changes_of(const View& view, const ConfigResour
     const auto now = at == before.end() ? std::nullopt : std::optional(at->second);
     auto value = edit_list(resource, config.name, operation, now, *config.value);
     if (!value) return std::unexpected(value.error());
-    changed[config.name] = std::move(*value);
+    // An empty list of holds would still keep the cluster from a downgrade.
+    const bool ends = config.name == config::kHoldsKey && value->empty();
+    changed[config.name] = ends ? std::nullopt : std::optional(std::move(*value));
   }
   return changed;
 }
