@@ -78,7 +78,7 @@ def test_a_hold_outlasts_settings_a_move_and_a_new_leader(folder):
         wait_for_clean_up(cluster, "free")
         for topic in shrinking:
             expect(values(cluster, topic) == VALUES, f"{topic} has lost records")
-            expect(values(cluster, f"{topic}-fork") == VALUES, f"its fork has lost those of {topic}")
+            expect(values(cluster, f"{topic}-fork") == VALUES, f"{topic}-fork has lost some")
 
         refuses(cluster, "has no hold case-1", "topic", "hold", "by-age", "case-1", "--release")
         for topic, hold, rest in (("by-age", "case-2", []), ("by-size", "case-1", []),
