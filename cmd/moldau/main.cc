@@ -69,6 +69,30 @@ std::vector<const char*> usual_spelling(int argc, char** argv) {
   return arguments;
 }
 
+void unmark_values(CLI::App& command) {
+  const auto unmark = [](std::string& value) {
+    if (value.ends_with('\0')) value.pop_back();
+    return std::string();
+  };
+  for (CLI::Option* option : command.get_options()) option->transform(CLI::Validator(unmark, ""));
+  for (CLI::App* inner : command.get_subcommands({})) unmark_values(*inner);
+}
+
+// CLI11 takes "[a,b]" for the two values a and b, and "++" for the end of a command. But they may
+// be keys or names. So it gets such words with a zero byte behind them, which no argument can have.
+void parse_as_written(CLI::App& app, const std::vector<const char*>& arguments) {
+  std::vector<std::string> reversed(arguments.rbegin(), arguments.rend() - 1);
+  bool marked = false;
+  for (std::string& word : reversed) {
+    if (word != "++" && !word.ends_with(']')) continue;
+    word += '\0';
+    marked = true;
+  }
+  if (marked) unmark_values(app);
+  app.name(arguments.front());
+  app.parse(reversed);
+}
+
 // With their aliases.
 std::vector<std::string_view> top_command_names(const CLI::App& app) {
   std::vector<std::string_view> names;
@@ -126,7 +150,7 @@ int main(int argc, char** argv) {
   }
   if (argc > 1 && argv[1] == kTreeCommand) return print_command_tree(app);
   try {
-    app.parse(static_cast<int>(arguments.size()), arguments.data());
+    parse_as_written(app, arguments);
   } catch (const CLI::Success& help) {
     const int code = app.exit(help);
     if (!asked.empty()) name_related_sections(asked, top_command_names(app));
