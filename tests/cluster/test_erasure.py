@@ -3,6 +3,7 @@
 import json
 import shutil
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 from confluent_kafka import Producer
 from erasing import COMPACTED, erase, holders, remains, secret
@@ -95,6 +96,31 @@ def keys_are_bytes_in_any_partition_while_others_write(cluster):
     erase(cluster, "people", "00ff0a", "--hex")
 
 
+def keys_are_taken_as_written(cluster):
+    cluster.create_topic("words", 1, *COMPACTED, "--config", "moldau.lookup=true")
+    keys, others = ["[17]", "[1,2]", "[]", '["eu",7]', "++"], ["17", "1", "2"]
+    put(cluster, "words", *((0, key, f"of {key}") for key in keys + others))
+    got = cluster.run("get", "words", *keys).stdout.splitlines()
+    expect(got == [f"of {key}" for key in keys], f"{got}")
+    erase(cluster, "words", *keys)
+    left = table(cluster, "words")
+    expect(left == dict.fromkeys(keys) | {key: f"of {key}" for key in others}, f"{left}")
+    said = cluster.run("topic", "erase", "words", "18", "--if-exists", "--execute").stdout
+    expect("Not found: 1 key" in said and "Erased" not in said, said)
+
+
+def the_topics_limits_are_kept(cluster):
+    cluster.create_topic("small", 1, *COMPACTED, "--config", "max.message.bytes=500",
+                         "--config", "min.compaction.lag.ms=3600000")
+    keys = [f"player-{n}" for n in range(100)]
+    put(cluster, "small", *((0, key, "v") for key in keys),
+        producer=Producer({"bootstrap.servers": cluster.bootstrap, "batch.size": 300}))
+    refused(cluster, "Give --wait 4200", "small", *keys, "--execute")
+    expect(all(table(cluster, "small").values()), "a tombstone was written")
+    cluster.set_on_all_brokers("topic", "small", "min.compaction.lag.ms", "100")
+    erase(cluster, "small", *keys)
+
+
 def transactions_count_however_they_end(cluster):
     cluster.create_topic("paid", 1, *COMPACTED)
     producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "payer",
@@ -120,6 +146,37 @@ def a_trim_hides_no_value(cluster):
     cluster.run("topic", "trim", "trimmed", "--before", 1, "--execute")
     expect_erased(cluster, "trimmed", "trimmed", "ann", "--if-exists")
     expect(table(cluster, "trimmed") == {"bob": "stays"}, "the rest of the batch is gone")
+
+
+def a_trim_past_the_tombstone_hides_no_value(cluster):
+    cluster.create_topic("passed", 1, "--config", "cleanup.policy=compact,delete")
+    put(cluster, "passed", (0, "ann", secret("passed")), (0, "bob", "b"))
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "passer"})
+    producer.init_transactions(WAIT_SECONDS_MAX)
+    producer.begin_transaction()
+    put(cluster, "passed", (0, "open", "x"), producer=producer)
+    with ThreadPoolExecutor() as pool:
+        erasure = pool.submit(expect_erased, cluster, "passed", "passed", "ann", "bob")
+        cluster.wait("each replica has rolled behind the tombstones", lambda: all(
+            (node.data / "passed-0" / f"{5:020}.log").exists() for node in cluster))
+        cluster.run("topic", "trim", "passed", "--before", 4, "--execute")
+        producer.commit_transaction(WAIT_SECONDS_MAX)
+        erasure.result()
+
+
+def dropped_records_count_only_with_a_value_of_the_keys(cluster):
+    data = cluster[2].data
+    packer = Producer({"bootstrap.servers": cluster.bootstrap, "compression.type": "zstd"})
+    cluster.create_topic("cut", 1, *COMPACTED)
+    put(cluster, "cut", (0, "ann", None), (0, "bob", "b" * 500), producer=packer)
+    kept = data / "cut-0.0-1.0badf00d.unconfirmed"
+    shutil.copy(data / "cut-0" / f"{0:020}.log", kept)
+    put(cluster, "cut", (0, "ann", secret("cut")))
+    expect_erased(cluster, "cut", "cut", "ann")
+    cluster.wait("the file is named", lambda: remains(
+        erase(cluster, "cut", "bob", status=1, wait=1), "file", f"{kept} keeps records that a "
+        "replica has dropped, and has a value", 2))
+    expect(kept.exists(), "the file is gone")
 
 
 def files_that_are_set_aside_are_named_and_stay(cluster):
@@ -162,7 +219,11 @@ def test_an_erasure_clears_or_names_each_place(folder):
     with Cluster(folder, settings=SETTINGS) as cluster:
         plans_and_refusals_write_nothing(cluster)
         keys_are_bytes_in_any_partition_while_others_write(cluster)
+        keys_are_taken_as_written(cluster)
+        the_topics_limits_are_kept(cluster)
         transactions_count_however_they_end(cluster)
         a_trim_hides_no_value(cluster)
+        a_trim_past_the_tombstone_hides_no_value(cluster)
+        dropped_records_count_only_with_a_value_of_the_keys(cluster)
         files_that_are_set_aside_are_named_and_stay(cluster)
         a_replica_that_was_moved_away_leaves_nothing(cluster)

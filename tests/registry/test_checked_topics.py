@@ -96,6 +96,24 @@ def check_naming(cluster, node):
     cluster.wait("the subject is b-value", lambda: produce(node, "b", bet).error)
 
 
+def check_erasure(cluster, node):
+    cluster.create_topic("people", 1, "--config", "cleanup.policy=compact")
+    cluster.wait("a key without a schema is stored",
+                 lambda: produce(node, "people", Record(b"v", b"old")).error == 0)
+    register(node, "people-key", '"string"')
+    guid = uuid.UUID(ok(node, "GET", "/subjects/people-key/versions/1")["guid"])
+    cluster.run("config", "set", "topic", "people", "moldau.schema.key=full")
+    cluster.wait("keys are checked", lambda: produce(node, "people", Record(b"v", b"old")).error)
+    named = Record(b"v", b"\x06ann", [("__key_schema_id", b"\1" + guid.bytes)])
+    expect(produce(node, "people", named).error == 0, "the header does not name the schema")
+    cluster.run("topic", "erase", "people", "--hex", "06616e6e", "--execute")
+    said = cluster.run("topic", "erase", "people", "old", "--execute", status=1).stdout
+    expect("config set topic people moldau.schema.key=none" in said, said)
+    cluster.set_on_all_brokers("topic", "people", "moldau.schema.key", "none")
+    cluster.run("topic", "erase", "people", "old", "--execute")
+    cluster.run("topic", "delete", "people")
+
+
 def check_costly_schema(cluster, node):
     create(cluster, "costly", value="full")
     schema = register(node, "costly-value", {"allOf": [{}] * 30_000, "not": {"const": 2}}, "JSON")
@@ -110,7 +128,7 @@ def check_costly_schema(cluster, node):
 
 def test_a_bad_record_is_named_and_nothing_of_its_batch_is_stored(folder):
     with registry_cluster(folder) as cluster:
-        for check in (check_ids, check_bytes, check_naming):
+        for check in (check_ids, check_bytes, check_naming, check_erasure):
             check(cluster, cluster[1])
         error = cluster.run("cluster", "features", "downgrade", "moldau.version=3", status=1).stderr
         expect("need moldau.version 4: a, b, bets, ids" in error, error)

@@ -2,6 +2,7 @@
 // checked. Only shown without --execute: nothing brings them back.
 #include "cmd/moldau/admin/topic_erase.h"
 
+#include <algorithm>
 #include <chrono>
 #include <iostream>
 #include <memory>
@@ -21,7 +22,6 @@ namespace {
 namespace json = boost::json;
 
 constexpr base::Duration kEraseProgressEvery = std::chrono::seconds(10);
-constexpr std::int64_t kEraseWaitSecondsMax = 30 * 86'400LL;
 
 struct EraseOptions {
   ClientOptions client;
@@ -29,7 +29,7 @@ struct EraseOptions {
   std::vector<std::string> keys;
   bool hex = false;
   bool if_exists = false;
-  std::int64_t wait_seconds = 600;
+  std::int64_t wait_seconds = eraser::kDefaultWait.count();
   bool execute = false;
 };
 
@@ -45,6 +45,18 @@ client::ClientResult<std::vector<eraser::Key>> keys_to_erase(const EraseOptions&
     if (seen.insert(*bytes).second) keys.push_back({.bytes = *bytes, .label = text});
   }
   return keys;
+}
+
+std::string advice_for(const wire::CompactLogsResponse::Copy& copy) {
+  if (copy.kind == "source") {
+    return "Cluster " + copy.name +
+           " wrote this topic earlier, and may have a copy of records. If it runs, erase "
+           "them there or delete its topic. If it is gone, `moldau tier remove " +
+           copy.name + "` shows what it has left in the store.";
+  }
+  return (copy.kind == "topic" ? "The topic " : "The " + copy.kind + " in cluster ") + copy.name +
+         " has a copy of records" +
+         (copy.ban.empty() ? ", and needs its own erasure." : ", but " + copy.ban + ".");
 }
 
 json::object receipt_document(const eraser::Receipt& receipt, const EraseOptions& options) {
@@ -65,7 +77,8 @@ json::object receipt_document(const eraser::Receipt& receipt, const EraseOptions
   }
   json::array copies;
   for (const auto& copy : receipt.copies) {
-    copies.push_back(json::object{{"kind", copy.kind}, {"name", copy.name}});
+    copies.push_back(
+        json::object{{"kind", copy.kind}, {"name", copy.name}, {"advice", advice_for(copy)}});
   }
   return {{"cluster_id", receipt.cluster_id},
           {"topic", options.name},
@@ -91,22 +104,37 @@ void print_erased_keys(const std::vector<eraser::Key>& keys) {
   table.print();
 }
 
+// A key that was not found may be stored in another encoding, with all its values.
+void print_success(const std::vector<eraser::Key>& keys) {
+  const auto unknown = std::ranges::count(keys, false, &eraser::Key::known);
+  if (unknown < std::ssize(keys)) {
+    std::cout << "Erased: no file or object of this topic in this cluster has a value of "
+              << (unknown == 0 ? "these keys" : "the keys that were found")
+              << ".\nTombstones keep the keys themselves, until compaction purges them after "
+                 "delete.retention.ms.\n";
+  }
+  if (unknown == 0) return;
+  std::cout << "Not found: " << unknown
+            << " key(s). No file or object has a value under exactly those bytes. A key that is "
+               "encoded otherwise, as with a schema, keeps its values: give it with --hex.\n";
+}
+
 void print_receipt(const eraser::Receipt& receipt, const EraseOptions& options) {
   std::cout << "Topic " << options.name << " (" << receipt.topic_id.to_string() << ") of cluster "
             << printable(receipt.cluster_id) << ", " << iso_time(receipt.time) << "\n\n";
   print_erased_keys(receipt.keys);
   std::cout << '\n';
-  if (receipt.read_only) {
+  if (receipt.fenced) {
+    std::cout
+        << "Another cluster has taken this topic over, so no tombstone can be written here.\n";
+  } else if (receipt.read_only) {
     std::cout << "A link writes this topic, so the erasure needs the tombstones of its source.\n";
   }
   if (!options.execute) {
     std::cout << "Nothing was erased. Add --execute to "
               << (receipt.read_only ? "" : "write the tombstones and ") << "compact the topic.\n";
   } else if (receipt.erased) {
-    std::cout
-        << "Erased: no file or object of this topic in this cluster has a value of these keys.\n"
-           "Tombstones keep the keys themselves, until compaction purges them after "
-           "delete.retention.ms.\n";
+    print_success(receipt.keys);
   } else {
     std::cout << "Not erased. Values may remain in these places; repeat the command when they are "
                  "dealt with:\n";
@@ -117,11 +145,7 @@ void print_receipt(const eraser::Receipt& receipt, const EraseOptions& options) 
     }
     table.print();
   }
-  for (const auto& copy : receipt.copies) {
-    std::cout << (copy.kind == "topic" ? "The topic "
-                                       : "The " + printable(copy.kind) + " in cluster ")
-              << printable(copy.name) << " has a copy of records, and needs its own erasure.\n";
-  }
+  for (const auto& copy : receipt.copies) std::cout << printable(advice_for(copy)) << '\n';
   std::cout
       << "Not searched: forks, dead letters, backups and snapshots, free blocks of the disks, "
          "and brokers that were removed.\n";
@@ -186,7 +210,7 @@ void add_topic_erase(CLI::App& topic, Action& action) {
   command
       ->add_option("--wait", options->wait_seconds,
                    "Seconds to wait for the disks and the store (default: 600)")
-      ->check(CLI::Range(std::int64_t{0}, kEraseWaitSecondsMax));
+      ->check(CLI::Range(std::int64_t{0}, std::int64_t{eraser::kWaitMax.count()}));
   CLI::Option* execute = command->add_flag("--execute", options->execute,
                                            "Erase the keys (default: only show the plan)");
   command->add_flag("--dry-run")

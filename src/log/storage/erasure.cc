@@ -3,14 +3,20 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
+#include <memory>
 #include <set>
 #include <string_view>
 #include <utility>
 
 #include <fmt/core.h>
 
+#include "base/key_hashes.h"
 #include "base/planted.h"
+#include "base/result.h"
+#include "record/reader.h"
 #include "rt/call.h"
+#include "rt/work.h"
+#include "storage/aside_file.h"
 #include "storage/internal/cleaner/dirty_range.h"
 #include "storage/internal/dirs/storage_state.h"
 #include "storage/internal/file_names.h"
@@ -23,6 +29,13 @@ namespace {
 
 // A name of this length may have lost the end of its topic.
 constexpr std::size_t kShortenedNameBytes = 255;
+// What one request reads of the files of dropped records. The next one goes on from there.
+constexpr std::uint64_t kDroppedSearchBytesMax = std::uint64_t{32} << 20;
+
+// Compaction does not see a tombstone that the log start has passed, so all below it has to go.
+ErasureGoal following_start(const internal::LogState& log, const ErasureGoal& goal) {
+  return {.start = std::max(goal.start, std::min(log.log_start, goal.end)), .end = goal.end};
+}
 
 // A batch that reaches from below the log start into the log has to be compacted too.
 base::Offset erased_upto(const internal::LogState& log, const ErasureGoal& goal) {
@@ -81,6 +94,32 @@ bool has_no_records(const rt::FileEntry& file) {
              has);
 }
 
+record::Result<bool> has_value_of(const base::KeyHashes& keys,
+                                  const std::vector<record::BatchView>& batches) {
+  record::CodecContexts contexts;
+  for (const record::BatchView& batch : batches) {
+    TRY(batch.check_crc());
+    if (batch.header().attributes.control()) continue;
+    record::RecordReader reader = TRY(record::RecordReader::open(batch, contexts));
+    record::RecordView record;
+    while (TRY(reader.next(record))) {
+      if (record.key && record.value && keys.contains(*record.key)) return true;
+    }
+  }
+  return false;
+}
+
+// Whether the comparison with another replica has ended, and has kept the file or directory.
+bool is_kept(const internal::StorageState& state, const std::string& path) {
+  for (const auto& directory : state.states) {
+    for (auto at = directory->aside.lower_bound(path);
+         at != directory->aside.end() && at->first.starts_with(path); ++at) {
+      if (at->second->standing.stays) return true;
+    }
+  }
+  return false;
+}
+
 // One look at the files of one topic.
 struct FileSearch {
   [[nodiscard]] bool is_of_topic(std::string_view name, std::string_view partition) const {
@@ -96,14 +135,19 @@ struct FileSearch {
   rt::Task<bool> remove_if_due(std::string path, bool is_directory);
   rt::Task<> sync(std::string path);
   rt::Task<> search_log(std::string path, bool cleaning);
+  rt::Task<> search_dropped(std::string path);
   rt::Task<> search_directory(std::string path);
 
   rt::Loop* loop;
+  const internal::StorageState* state;
+  DroppedSearch dropped;
   base::TopicName topic;
   DiskErasure::OpenLogs logs;
   bool syncs = false;
   std::set<std::string> due = {};  // what waits for file.delete.delay.ms
   std::vector<LeftFile> left = {};
+  std::shared_ptr<const base::KeyHashes> keys = nullptr;  // once a file needs them
+  std::uint64_t read_bytes = 0;
 };
 
 rt::Task<bool> FileSearch::remove_if_due(std::string path, bool is_directory) {
@@ -137,22 +181,50 @@ rt::Task<> FileSearch::search_log(std::string path, bool cleaning) {
   co_await sync(std::move(path));
 }
 
+// Nearly every change of a leader leaves such a file. It may be the last copy of other records.
+rt::Task<> FileSearch::search_dropped(std::string path) {
+  if (keys == nullptr) {
+    keys = std::make_shared<base::KeyHashes>(dropped.salt, dropped.key_hashes.span());
+  }
+  const auto name = [&](std::string_view what) {
+    add(path,
+        fmt::format("keeps records that a replica has dropped, and {}. Remove it when you no "
+                    "longer need them",
+                    what),
+        is_kept(*state, path));
+  };
+  std::uint64_t& searched = (*dropped.searched)[path];
+  while (read_bytes < kDroppedSearchBytesMax) {
+    auto read = co_await read_aside(loop, path, searched);
+    if (!read) co_return name("cannot be searched: " + read.error().message);
+    if (read->batches.empty()) co_return;
+    const auto found = co_await rt::run_work(
+        *loop,
+        [keys = keys, batches = std::move(read->batches)] { return has_value_of(*keys, batches); });
+    if (!found) co_return name("cannot be searched: " + found.error().message);
+    if (*found) co_return name("has a value of one of the keys");
+    read_bytes += read->end - std::exchange(searched, read->end);
+  }
+  add(path, "is being searched for the keys");
+}
+
 rt::Task<> FileSearch::search_directory(std::string path) {
   const auto entries = co_await loop->disk().list(path);
   if (!entries) co_return add(path, "cannot be listed: " + entries.error().to_string());
   for (const rt::DirectoryEntry& entry : *entries) {
-    const auto dropped = parse_dropped_file_name(entry.name);
-    if (!is_of_topic(entry.name, dropped ? dropped->partition : entry.name)) continue;
+    const auto records = parse_dropped_file_name(entry.name);
+    if (!is_of_topic(entry.name, records ? records->partition : entry.name)) continue;
     const std::string entry_path = path + "/" + entry.name;
-    if (dropped) {
-      add(entry_path,
-          "keeps records that a replica has dropped. Remove it when you no longer need them");
+    if (records) {
+      co_await search_dropped(entry_path);
     } else if (const auto log = logs.find(entry_path); log != logs.end()) {
       co_await search_log(entry_path, log->second);
     } else if (!co_await remove_if_due(entry_path, true)) {
-      add(entry_path, entry.name.ends_with("-stray")
-                          ? "was set aside. Remove it when you no longer need its records"
-                          : "is no replica that is in use, and may have records");
+      add(entry_path,
+          entry.name.ends_with("-stray")
+              ? "was set aside. Remove it when you no longer need its records"
+              : "is no replica that is in use, and may have records",
+          is_kept(*state, entry_path + "/"));
     }
   }
   co_await sync(std::move(path));
@@ -176,11 +248,13 @@ rt::Task<bool> has_wiped(const internal::Journal* journal, std::uint64_t wipe) {
 bool LogErasure::has_reached(const ErasureGoal& goal) const {
   const internal::LogState& log = *log_->state_;
   return log.prepared && !log.failed() && !log.changing_past() && log.log_start >= goal.start &&
-         !internal::has_remote_part(log) && internal::is_clean(log, goal.start, goal.end);
+         !internal::has_remote_part(log) &&
+         internal::is_clean(log, following_start(log, goal).start, goal.end);
 }
 
-ErasureProgress LogErasure::hurry(const ErasureGoal& goal, base::Offset leader_offset) const {
+ErasureProgress LogErasure::hurry(const ErasureGoal& asked, base::Offset leader_offset) const {
   internal::LogState& log = *log_->state_;
+  const ErasureGoal goal = following_start(log, asked);
   ErasureProgress progress{.compacted = has_reached(goal), .cleaning = log.cleaning};
   const auto waits = [&progress](std::string why) {
     if (!progress.compacted) progress.obstacle = std::move(why);
@@ -214,10 +288,14 @@ bool DiskErasure::wake_cleaners() const {
 }
 
 rt::Task<std::vector<LeftFile>> DiskErasure::clear_files(base::TopicName topic, OpenLogs logs,
-                                                         bool syncs) const {
+                                                         bool syncs, DroppedSearch dropped) const {
   rt::Loop& loop = state_->loop();
-  FileSearch search{
-      .loop = &loop, .topic = std::move(topic), .logs = std::move(logs), .syncs = syncs};
+  FileSearch search{.loop = &loop,
+                    .state = state_,
+                    .dropped = std::move(dropped),
+                    .topic = std::move(topic),
+                    .logs = std::move(logs),
+                    .syncs = syncs};
   for (const auto& store : state_->stores) {
     auto paths = co_await rt::call(loop, store->loop(), due_paths_of(store.get()));
     std::ranges::move(paths, std::inserter(search.due, search.due.end()));

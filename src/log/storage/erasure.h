@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/ids.h"
 #include "rt/task.h"
 #include "storage/log.h"
@@ -38,7 +39,7 @@ class LogErasure {
   [[nodiscard]] bool has_reached(const ErasureGoal& goal) const;
   // Rolls the log, and makes it due for compaction. A log that leads compacts up to
   // `leader_offset`, and does nothing while that is -1. It may be repeated at any time.
-  [[nodiscard]] ErasureProgress hurry(const ErasureGoal& goal, base::Offset leader_offset) const;
+  [[nodiscard]] ErasureProgress hurry(const ErasureGoal& asked, base::Offset leader_offset) const;
 
  private:
   Log* log_;
@@ -47,6 +48,16 @@ class LogErasure {
 struct LeftFile {
   std::string reason;    // a clause that begins with the path
   bool lasting = false;  // no broker removes it
+};
+
+// The search of one erasure for its keys in the files of dropped records.
+struct DroppedSearch {
+  // By path: so many bytes at the start of a file have no value of the keys.
+  using Positions = std::map<std::string, std::uint64_t>;
+
+  base::Uuid salt;
+  base::SharedBytes key_hashes;  // see base::KeyHashes
+  Positions* searched = nullptr;
 };
 
 // On the node's first loop.
@@ -62,9 +73,11 @@ class DiskErasure {
   [[nodiscard]] bool wake_cleaners() const;
   // Removes the topic's files that wait for their delay. Returns what else may have records of the
   // topic, apart from the segments of `logs` and the journals. With `syncs`, a file that is not
-  // named stays away after a power loss.
+  // named stays away after a power loss. A file of dropped records counts until `dropped` has found
+  // no value in all of it.
   [[nodiscard]] rt::Task<std::vector<LeftFile>> clear_files(base::TopicName topic, OpenLogs logs,
-                                                            bool syncs) const;
+                                                            bool syncs,
+                                                            DroppedSearch dropped) const;
   [[nodiscard]] rt::Task<Wipes> hurry_wipes() const;
   // The journals that still have something from before hurry_wipes() returned `wipes`.
   [[nodiscard]] rt::Task<std::vector<LeftFile>> unwiped(Wipes wipes) const;

@@ -1,1 +1,1 @@
-add_module(eraser DEPS base rt wire record client erasure)
+add_module(eraser DEPS base rt wire record serde client erasure)

@@ -2,15 +2,18 @@
 
 #include <algorithm>
 #include <array>
+#include <span>
 #include <utility>
 
 #include <fmt/core.h>
 
 #include "base/endian.h"
+#include "base/key_hashes.h"
 #include "base/result.h"
 #include "client/producer.h"
 #include "eraser/key_search.h"
 #include "rt/scope.h"
+#include "serde/framing.h"
 #include "wire/compact_logs_request.h"
 
 namespace moldau::eraser {
@@ -61,6 +64,40 @@ ClientResult<void> check_known(const Order& order, const std::vector<Key>& keys)
                   order.topic.view(), count == 1 ? "" : "s", named));
 }
 
+// The lag promises readers the history of all keys, so an erasure does not override it. Each run
+// compacts records that are new, so a repeated one would wait just as long.
+ClientResult<void> check_lag(const Order& order, base::Milliseconds64 lag) {
+  if (lag.count() <= 0 || lag < std::chrono::ceil<base::Milliseconds64>(order.wait)) return {};
+  const std::int64_t needed = lag.count() / 1000 + kDefaultWait.count();
+  return client::fail(
+      wire::ErrorCode::kPolicyViolation,
+      fmt::format(
+          "{0} has min.compaction.lag.ms={1}, which outlasts --wait, so nothing was erased. "
+          "{2} `moldau config set topic {0} min.compaction.lag.ms=0`, and set it back after the "
+          "erasure. Then all other keys lose their older values too",
+          order.topic.view(), lag.count(),
+          needed <= kWaitMax.count() ? fmt::format("Give --wait {}. Or run", needed) : "Run"));
+}
+
+std::string why_unwritten(const base::TopicName& topic, const client::ClientError& error) {
+  if (error.code != wire::ErrorCode::kInvalidRecord || !error.message.contains("schema")) {
+    return error.message;
+  }
+  return fmt::format(
+      "moldau.schema.key refuses a key as it is stored. Run `moldau config set topic {} "
+      "moldau.schema.key=none`, repeat the erasure, and set it back",
+      topic.view());
+}
+
+std::string_view why_readable(const Receipt& receipt) {
+  if (receipt.fenced) {
+    return "Another cluster has taken the topic over, and no link copies its tombstones. Erase it "
+           "there and mirror the topic back (docs/operating/failover.md), or delete this topic";
+  }
+  return receipt.read_only ? "Erase it at the source, and let the link copy the tombstone"
+                           : "It was written again: stop its producer, and repeat this";
+}
+
 class Eraser {
  public:
   Eraser(client::Cluster& cluster, Order order) : cluster_(&cluster), order_(std::move(order)) {}
@@ -83,6 +120,8 @@ class Eraser {
   wire::CompactLogsRequest request_;  // its partitions are in the order of their indexes
   std::vector<base::BrokerId> brokers_;
   erasure::Offsets read_upto_;
+  std::size_t batch_bytes_max_ = 0;
+  base::Milliseconds64 min_compaction_lag_{0};
   Receipt receipt_;
 };
 
@@ -117,7 +156,10 @@ rt::Task<> Eraser::ask_into(base::BrokerId broker, erasure::Survey* survey) {
 void Eraser::learn(const Response& response) {
   receipt_.cluster_id = response.cluster_id;
   receipt_.read_only = response.read_only;
+  receipt_.fenced = response.fenced;
   receipt_.copies = response.copies;
+  batch_bytes_max_ = static_cast<std::size_t>(std::max(response.batch_bytes_max, 0));
+  min_compaction_lag_ = base::Milliseconds64(response.min_compaction_lag_ms);
   for (const Response::Replica& replica : response.replicas) {
     const auto index = static_cast<std::size_t>(replica.partition_index.value());
     if (index >= request_.partitions.size()) continue;
@@ -161,7 +203,7 @@ rt::Task<ClientResult<void>> Eraser::check_brokers() {
   brokers_ = first->brokers;
   const erasure::Survey all = co_await survey();
   const auto refusal = std::ranges::find(all.failures, true, &Remaining::lasting);
-  if (refusal == all.failures.end()) co_return ClientResult<void>();
+  if (refusal == all.failures.end()) co_return check_lag(order_, min_compaction_lag_);
   co_return client::fail(wire::ErrorCode::kPolicyViolation, refusal->reason);
 }
 
@@ -185,15 +227,21 @@ rt::Task<ClientResult<void>> Eraser::write_tombstones() {
     goal.end_offset = std::max(goal.end_offset, *delivery.base_offset + std::ssize(delivery.tags));
   };
   // A repeated tombstone does no harm, and only without idempotence has each response an offset.
-  client::Producer producer(
-      *cluster_, {.idempotent = false, .delivery_timeout = cluster_->options().call_timeout},
-      raise_goal);
+  client::ProducerOptions options{.idempotent = false,
+                                  .delivery_timeout = cluster_->options().call_timeout};
+  // The topic's codec may make a batch larger.
+  options.batch_bytes =
+      std::clamp(batch_bytes_max_ / 2, record::kBatchHeaderBytes + 1, options.batch_bytes);
+  client::Producer producer(*cluster_, options, raise_goal);
   ClientResult<void> sent;
   for (const Key& key : receipt_.keys) {
+    const record::NewHeader schema{serde::kKeySchemaHeader, base::as_bytes(key.schema_header)};
     for (const base::PartitionIndex partition : key.partitions) {
       if (!sent) break;
-      const record::NewRecord tombstone{.timestamp = cluster_->loop().wall_now(),
-                                        .key = base::as_bytes(key.bytes)};
+      const record::NewRecord tombstone{
+          .timestamp = cluster_->loop().wall_now(),
+          .key = base::as_bytes(key.bytes),
+          .headers = std::span(&schema, key.schema_header.empty() ? 0 : 1)};
       sent = co_await producer.send(order_.topic, tombstone, partition);
     }
   }
@@ -217,10 +265,8 @@ rt::Task<erasure::Reading> Eraser::read_again(bool all) {
     for (const base::PartitionIndex partition : key.partitions) {
       reading.remains.push_back(
           {.place = std::string(erasure::kWrittenAgain),
-           .reason = fmt::format(
-               "{} has a value in {}-{}. {}", key.label, order_.topic.view(), partition.value(),
-               receipt_.read_only ? "Erase it at the source, and let the link copy the tombstone"
-                                  : "It was written again: stop its producer, and repeat this"),
+           .reason = fmt::format("{} has a value in {}-{}. {}", key.label, order_.topic.view(),
+                                 partition.value(), why_readable(receipt_)),
            .lasting = true});
     }
   }
@@ -231,6 +277,10 @@ rt::Task<> Eraser::await_verdict() {
   rt::Loop& loop = cluster_->loop();
   const base::Instant began = loop.now();
   request_.run = draw_run(loop);
+  std::string hashes;
+  for (const Key& key : order_.keys)
+    base::KeyHashes::append(request_.run, base::as_bytes(key.bytes), hashes);
+  request_.key_hashes = base::SharedBytes::copy_of(hashes);
   // The followers roll. Then their leaders know how far to compact.
   std::ignore = co_await survey();
   erasure::Verdict verdict(order_.topic.value());
@@ -268,7 +318,9 @@ rt::Task<ClientResult<Receipt>> Eraser::run() {
       co_await await_verdict();
     } else {
       receipt_.remaining.push_back(failure_at(
-          base::kNoBroker, "not all tombstones were written: " + written.error().message, true));
+          base::kNoBroker,
+          "not all tombstones were written: " + why_unwritten(order_.topic, written.error()),
+          true));
     }
   }
   receipt_.time = cluster_->loop().wall_now();

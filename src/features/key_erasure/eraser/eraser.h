@@ -15,6 +15,9 @@
 
 namespace moldau::eraser {
 
+inline constexpr std::chrono::seconds kDefaultWait = std::chrono::minutes(10);
+inline constexpr std::chrono::seconds kWaitMax = std::chrono::days(30);
+
 struct Key {
   std::string bytes;
   std::string label;  // for messages
@@ -22,6 +25,7 @@ struct Key {
   bool known = false;
   std::int64_t values = 0;
   std::set<base::PartitionIndex> partitions = {};  // those with values
+  std::string schema_header = {};  // by which its last record with one names the key's schema
 };
 
 struct Order {
@@ -29,7 +33,7 @@ struct Order {
   std::vector<Key> keys;  // no two are equal
   bool if_exists = false;
   bool execute = false;
-  base::Duration wait = std::chrono::minutes(10);  // from the tombstones on
+  base::Duration wait = kDefaultWait;  // from the tombstones on
   std::function<void(const std::vector<erasure::Remaining>&)> progress = nullptr;
 };
 
@@ -38,6 +42,7 @@ struct Receipt {
   base::TopicId topic_id;
   base::Timestamp time{0};
   bool read_only = false;  // a link writes the topic, so the tombstones are its source's
+  bool fenced = false;     // read-only, and no link writes it: another cluster has taken over
   std::vector<Key> keys;
   bool erased = false;
   std::vector<erasure::Remaining> remaining;

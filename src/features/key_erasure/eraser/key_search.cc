@@ -8,6 +8,7 @@
 
 #include "base/result.h"
 #include "client/consumer.h"
+#include "serde/framing.h"
 
 namespace moldau::eraser {
 namespace {
@@ -29,6 +30,10 @@ ClientResult<void> search_batch(client::ConsumedBatch& batch, const KeysByBytes&
     if (!record.value.has_value()) continue;
     ++key.values;
     key.partitions.insert(batch.partition().partition);
+    for (const record::HeaderView& header : record.headers()) {
+      if (header.key != serde::kKeySchemaHeader || !header.value) continue;
+      key.schema_header = base::as_text(*header.value);
+    }
   }
   return {};
 }
@@ -42,8 +47,10 @@ rt::Task<ClientResult<void>> search_to_ends(client::Cluster* cluster, client::Co
     if (batch) CO_TRY(search_batch(*batch, *keys));
     if (batch || consumer->remaining() != before) deadline = cluster->default_deadline();
     if (cluster->loop().now() < deadline) continue;
-    co_return client::fail(client::ClientErrorKind::kTimeout,
-                           "the leaders send no more records; see `moldau check`");
+    co_return client::fail(
+        client::ClientErrorKind::kTimeout,
+        "the leaders have sent no records within --timeout. If a quota throttles this client "
+        "(`moldau quota list`), raise the quota or --timeout. Otherwise see `moldau check`");
   }
   co_return ClientResult<void>();
 }

@@ -1,2 +1,2 @@
 add_module(erasure_host
-  DEPS base config rt wire metadata storage server replication apis erasure)
+  DEPS base config rt wire metadata link_state storage server replication apis erasure)

@@ -15,6 +15,8 @@
 #include "config/tier_settings.h"
 #include "erasure/verdict.h"
 #include "erasure/wipe_rule.h"
+#include "link_state/promotion_history.h"
+#include "link_state/topic_state.h"
 #include "metadata/reserved_topics.h"
 #include "metadata/set_aside.h"
 #include "rt/call.h"
@@ -122,8 +124,22 @@ std::string erasure_ban(const metadata::Image& image, const base::TopicName& top
          "`moldau topic trim`";
 }
 
-void describe_erased(const metadata::Image& image, const metadata::Topic& topic,
-                     CompactResponse& response) {
+// The clusters that wrote the topic before a promotion or a restore.
+void add_former_writers(const base::TopicId& id, const config::Values& settings,
+                        CompactResponse& response) {
+  const auto history =
+      links::PromotionHistory::of(id, links::read_state(settings), response.cluster_id);
+  for (const links::Term& term : history.terms()) {
+    if (term.writer.empty() || term.writer == response.cluster_id ||
+        std::ranges::count(response.copies, term.writer, &CompactResponse::Copy::name) > 0) {
+      continue;
+    }
+    response.copies.push_back({.kind = "source", .name = term.writer});
+  }
+}
+
+void describe_erased(const BrokerServices& broker, const metadata::Image& image,
+                     const metadata::Topic& topic, CompactResponse& response) {
   response.topic_id = topic.id;
   response.partition_count = static_cast<std::int32_t>(topic.partitions.size());
   for (const auto& [id, broker] : image.brokers()) response.brokers.push_back(id);
@@ -131,15 +147,21 @@ void describe_erased(const metadata::Image& image, const metadata::Topic& topic,
     response.placement += 1 + std::int64_t{partition.partition_epoch.value()};
   }
   const config::Values& own = image.configs(metadata::ResourceType::kTopic, topic.name.view());
-  response.read_only = config::topic_link_of(own).state != config::LinkState::kOpen;
+  const config::LinkState state = config::topic_link_of(own).state;
+  response.read_only = state != config::LinkState::kOpen;
+  response.fenced = state == config::LinkState::kFenced;
   for (const config::LinkReader& reader : config::link_readers_of(own)) {
     response.copies.push_back(
         {.kind = reader.merges ? "merge" : "mirror", .name = reader.cluster_id});
   }
+  if (!response.read_only) add_former_writers(topic.id, own, response);
   for (const auto& [name, id] : image.topic_names()) {
     const base::TopicName& other = image.topic(id)->name;
     if (metadata::set_aside_from(image, other.view()) != topic.name.view()) continue;
-    response.copies.push_back({.kind = "topic", .name = other.value()});
+    response.copies.push_back(
+        {.kind = "topic",
+         .name = other.value(),
+         .ban = erasure_ban(image, other, erased_config(broker, image, other))});
   }
 }
 
@@ -174,6 +196,7 @@ class ErasureHost final : public Feature {
     base::Instant asked;
     erasure::WipeRule rule;
     storage::DiskErasure::Wipes wipes;
+    storage::DroppedSearch::Positions searched;
     rt::Mutex turn;  // a client that has lost its connection asks again meanwhile
   };
 
@@ -181,7 +204,7 @@ class ErasureHost final : public Feature {
                                             const CompactRequest& request);
   rt::Task<std::vector<ErasureQuestion>> ask_replicas(const metadata::Topic* topic,
                                                       const CompactRequest* request, bool tiered);
-  rt::Task<> clear_disks(Run* run, base::TopicName topic,
+  rt::Task<> clear_disks(Run* run, const CompactRequest* request,
                          const std::vector<ErasureQuestion>* replicas, CompactResponse* response);
 
   BrokerServices* broker_;
@@ -230,7 +253,7 @@ rt::Task<std::vector<ErasureQuestion>> ErasureHost::ask_replicas(const metadata:
 }
 
 // The order matters: a compaction that has ended has left its files, which the listing then finds.
-rt::Task<> ErasureHost::clear_disks(Run* run, base::TopicName topic,
+rt::Task<> ErasureHost::clear_disks(Run* run, const CompactRequest* request,
                                     const std::vector<ErasureQuestion>* replicas,
                                     CompactResponse* response) {
   const storage::DiskErasure disks(broker_->storage());
@@ -247,7 +270,9 @@ rt::Task<> ErasureHost::clear_disks(Run* run, base::TopicName topic,
     look.past_changes += replica.past_changes;
     if (!replica.path.empty()) logs[replica.path] = replica.cleaning;
   }
-  const auto files = co_await disks.clear_files(std::move(topic), std::move(logs), look.compacted);
+  const auto files = co_await disks.clear_files(
+      request->topic, std::move(logs), look.compacted,
+      {.salt = request->run, .key_hashes = request->key_hashes, .searched = &run->searched});
   look.left_files = files.size();
   const erasure::WipeRule::Wipe wipe = run->rule.decide(look);
   if (wipe != erasure::WipeRule::Wipe::kBegun) run->wipes.clear();
@@ -280,7 +305,9 @@ rt::Task<CompactResponse> ErasureHost::compact(RequestContext context, CompactRe
     broker_->shard(0).audit().topic_refusal(context, "delete", topic->name.view(), ban);
     co_return refuse(kPolicyViolation, std::move(ban));
   }
-  describe_erased(*image, *topic, response);
+  describe_erased(*broker_, *image, *topic, response);
+  response.batch_bytes_max = std::min(settings.message_bytes_max, settings.segment_bytes);
+  response.min_compaction_lag_ms = settings.min_compaction_lag.count();
   if (request.run.is_zero()) co_return response;
   const std::shared_ptr<Run> run = run_of(context, request);
   const auto turn = co_await run->turn.lock();
@@ -288,7 +315,7 @@ rt::Task<CompactResponse> ErasureHost::compact(RequestContext context, CompactRe
   const bool tiered =
       store != nullptr && config::is_tiered(topic->name.view(), settings, store->enabled());
   const auto replicas = co_await ask_replicas(topic, &request, tiered);
-  co_await clear_disks(run.get(), topic->name, &replicas, &response);
+  co_await clear_disks(run.get(), &request, &replicas, &response);
   std::vector<LeftObjects> objects;
   if (store != nullptr && !replicas.empty() && replicas.front().answer.told.leads &&
       replicas.front().at.id.partition == base::PartitionIndex(0)) {
@@ -302,10 +329,12 @@ rt::Task<CompactResponse> ErasureHost::compact(RequestContext context, CompactRe
 
 rt::Task<CompactResponse> compact_logs(ErasureHost* host, ApiContext* shard, RequestContext context,
                                        CompactRequest request) {
-  if (!may(*shard, context, Operation::kDelete, request.topic)) {
+  // The response tells whether files have values of the keys.
+  if (!may(*shard, context, Operation::kDelete, request.topic) ||
+      (!request.key_hashes.empty() && !may(*shard, context, Operation::kRead, request.topic))) {
     co_return CompactResponse{
         .error_code = wire::ErrorCode::kTopicAuthorizationFailed,
-        .error_message = "an erasure needs the permission Delete on the topic"};
+        .error_message = "an erasure needs the permissions Read and Delete on the topic"};
   }
   co_return co_await rt::call(shard->loop(), shard->broker().loop0(),
                               host->compact(std::move(context), std::move(request)));
