@@ -39,7 +39,7 @@ def expect_erased(cluster, topic, name, *words):
 
 def table(cluster, topic):
     read = cluster.run("consume", topic, "--from", "beginning", "--exit", "--json").stdout
-    return {each.get("key"): each["value"] for each in map(json.loads, read.splitlines())}
+    return {each.get("key"): each.get("value", "binary") for each in map(json.loads, read.splitlines())}
 
 
 def refused(cluster, saying, *words, status=1):
@@ -157,8 +157,8 @@ def a_trim_past_the_tombstone_hides_no_value(cluster):
     put(cluster, "passed", (0, "open", "x"), producer=producer)
     with ThreadPoolExecutor() as pool:
         erasure = pool.submit(expect_erased, cluster, "passed", "passed", "ann", "bob")
-        cluster.wait("each replica has rolled behind the tombstones", lambda: all(
-            (node.data / "passed-0" / f"{5:020}.log").exists() for node in cluster))
+        cluster.wait("the tombstones are written",
+                     lambda: table(cluster, "passed") == {"ann": None, "bob": None, "open": "x"})
         cluster.run("topic", "trim", "passed", "--before", 4, "--execute")
         producer.commit_transaction(WAIT_SECONDS_MAX)
         erasure.result()
