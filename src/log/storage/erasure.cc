@@ -13,7 +13,7 @@
 #include "base/key_hashes.h"
 #include "base/planted.h"
 #include "base/result.h"
-#include "record/reader.h"
+#include "record/outline_reader.h"
 #include "rt/call.h"
 #include "rt/work.h"
 #include "storage/aside_file.h"
@@ -100,7 +100,8 @@ record::Result<bool> has_value_of(const base::KeyHashes& keys,
   for (const record::BatchView& batch : batches) {
     TRY(batch.check_crc());
     if (batch.header().attributes.control()) continue;
-    record::RecordReader reader = TRY(record::RecordReader::open(batch, contexts));
+    auto reader =
+        TRY(record::OutlineReader::open(batch, contexts, record::OutlineReader::Keys::kWanted));
     record::RecordView record;
     while (TRY(reader.next(record))) {
       if (record.key && record.value && keys.contains(*record.key)) return true;
