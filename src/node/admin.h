@@ -196,6 +196,8 @@ struct GroupLag {
   base::Offset start{0};  // of the log
   base::Offset end{0};
   std::int64_t finished = 0;  // of a share group, behind `committed`, which is its start offset
+  // Of a share group that has one. `age` counts from its end.
+  std::optional<base::Milliseconds64> delay{};
 };
 
 struct GroupLags {

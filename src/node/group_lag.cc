@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "apis/share/share_offsets.h"
+#include "config/share_settings.h"
 #include "coordinator/group_host.h"
 #include "node/broker.h"
 #include "node/remote_lags.h"
@@ -23,6 +24,7 @@ constexpr std::size_t kLagsInTurnMax = 500;
 // A share group's offset is its start offset, and it may have finished records behind that.
 struct GroupPlace : coord::ListedOffset {
   std::int64_t finished = 0;
+  std::optional<base::Milliseconds64> delay{};
 };
 
 struct ListedOffsets {
@@ -52,6 +54,12 @@ rt::Task<OffsetCounts> count_offsets_here(Shard* shard) {
   co_return counts;
 }
 
+std::optional<base::Milliseconds64> delay_of(const metadata::Image& image,
+                                             const base::GroupId& group) {
+  const auto& own = image.configs(metadata::ResourceType::kGroup, group.view());
+  return own.empty() ? std::nullopt : config::resolve_share_group({}, own).delay;
+}
+
 rt::Task<ListedOffsets> list_here(Shard& shard, GroupRange range, std::size_t count_max) {
   ListedOffsets listed;
   for_each_numbered(shard, [&](std::size_t number, const GroupDriver& driver) {
@@ -72,7 +80,8 @@ rt::Task<ListedOffsets> list_here(Shard& shard, GroupRange range, std::size_t co
           .partition = {.topic = topic->name, .partition = start.key.partition},
           .topic_id = topic->id,
           .offset = start.start_offset},
-         std::max(start.delivery_complete_count, 0)});
+         std::max(start.delivery_complete_count, 0),
+         delay_of(*shard.image(), start.key.group)});
   }
   co_return listed;
 }
@@ -131,10 +140,13 @@ std::int64_t records_of(const LagPosition& standing, std::int64_t finished) {
   return std::max<std::int64_t>(0, std::min(standing.end - *standing.oldest, unfinished));
 }
 
-std::optional<base::Duration> age_of(const LagPosition& standing, base::Timestamp now) {
+// A record that waits for its group's delay is not late.
+std::optional<base::Duration> age_of(const LagPosition& standing, const GroupPlace& place,
+                                     base::Timestamp now) {
   if (!standing.oldest) return base::Duration(0);
   if (!standing.time) return std::nullopt;
-  return std::chrono::milliseconds(std::max<std::int64_t>(now - *standing.time, 0));
+  const base::Milliseconds64 delay = place.delay.value_or(base::Milliseconds64(0));
+  return std::max(base::Milliseconds64(now - *standing.time), delay) - delay;
 }
 
 // All offsets of a group are on one loop, so each loop may bring as many as there may be.
@@ -229,10 +241,11 @@ rt::Task<GroupLags> GroupLagReader::read_range(GroupRange range, LeaderChannels*
                              .partition = one.partition,
                              .committed = standing.committed,
                              .records = records,
-                             .age = records == 0 ? base::Duration(0) : age_of(standing, now),
+                             .age = records == 0 ? base::Duration(0) : age_of(standing, one, now),
                              .start = standing.start,
                              .end = standing.end,
-                             .finished = one.finished});
+                             .finished = one.finished,
+                             .delay = one.delay});
       if (standing.from > standing.end) continue;  // The log was cut.
       known_[{one.group, one.partition}] = {
           .topic_id = standing.id.topic_id,

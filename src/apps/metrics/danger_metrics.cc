@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "config/guards.h"
-#include "config/share_settings.h"
 #include "config/table.h"
 #include "config/topic_config.h"
 #include "config/value.h"
@@ -69,6 +68,7 @@ void add_settings_on_topics(const metadata::Image& image, survey::CheckFacts& fa
 void add_coordinated_groups(const broker::GroupLags& groups, survey::CheckFacts& facts) {
   std::map<base::GroupId, std::vector<survey::GroupPosition>> positions;
   for (const broker::GroupLag& lag : groups.lags) {
+    if (lag.delay) facts.delays[lag.group.value()] = *lag.delay;
     positions[lag.group].push_back(
         {.partition = lag.partition,
          .committed = lag.committed,
@@ -84,13 +84,9 @@ void add_coordinated_groups(const broker::GroupLags& groups, survey::CheckFacts&
 }
 
 // Only for the topics of a group with a delay does the node work out what they inherit.
-void add_delays(const broker::CheckInputs& inputs, survey::CheckFacts& facts) {
+void add_delayed_topics(const broker::CheckInputs& inputs, survey::CheckFacts& facts) {
   for (const survey::GroupFacts& group : facts.groups) {
-    const auto& own = inputs.image->configs(metadata::ResourceType::kGroup, group.name);
-    if (own.empty()) continue;
-    const auto delay = config::resolve_share_group(inputs.settings, own).delay;
-    if (!delay) continue;
-    facts.delays[group.name] = *delay;
+    if (!facts.delays.contains(group.name)) continue;
     for (const survey::GroupPosition& position : group.positions) {
       const std::string& name = position.partition.topic.value();
       config::Values& settings = facts.topics[name];
@@ -113,7 +109,7 @@ survey::Findings findings_of_node(const NodeMetrics& metrics) {
   }
   add_settings_on_topics(*inputs.image, facts);
   add_coordinated_groups(metrics.groups, facts);
-  add_delays(inputs, facts);
+  add_delayed_topics(inputs, facts);
   facts.residency.topics = inputs.residency;
   return survey::check_cluster(facts);
 }

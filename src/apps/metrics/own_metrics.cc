@@ -580,6 +580,7 @@ void group_part(MetricsText& text, const broker::GroupLags& groups) {
       "moldau_group_lag_seconds", "gauge",
       "Age of the oldest record that the group has not read and that still exists; 0 if the group "
       "has read everything. It grows while an idle group stands still, and is what to alert on. "
+      "A share group's moldau.share.delay.ms does not count. "
       "The group's coordinator reports it and moldau_group_lag_records, and waits up to 2 s for "
       "the leaders of partitions on other brokers.");
   for (const broker::GroupLag& lag : groups.lags) {

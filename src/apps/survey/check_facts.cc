@@ -294,9 +294,10 @@ rt::Task<client::ClientResult<void>> add_groups(client::Cluster& cluster, CheckF
       facts.not_seen.push_back(committed.error().message);
       continue;
     }
+    // The setting has no effect on other groups.
+    if (listed.protocol_type != "share") facts.delays.erase(group.name);
     const auto delayed = facts.delays.find(group.name);
-    const bool waits = listed.protocol_type == "share" && delayed != facts.delays.end();
-    const auto delay = waits ? delayed->second : base::Milliseconds64(0);
+    const auto delay = delayed != facts.delays.end() ? delayed->second : base::Milliseconds64(0);
     TopicEnds& ends = by_delay.try_emplace(delay, cluster, facts, delay).first->second;
     for (const client::CommittedOffset& offset : *committed) {
       const auto position = co_await ends.position(offset);

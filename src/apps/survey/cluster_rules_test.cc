@@ -409,7 +409,8 @@ TEST(ClusterRules, ADelayIsNoDangerWhileTheRecordsStay) {
   for (const auto& [key, value] : keeping) {
     CheckFacts changed = facts;
     changed.topics["orders"][key] = value;
-    EXPECT_EQ(rules_of(changed), Rules()) << key;
+    const bool protects = key.starts_with("moldau.retention.");
+    EXPECT_EQ(rules_of(changed), protects ? Rules{"retention-held"} : Rules()) << key;
   }
   facts.topics["orders"]["retention.ms"] = "-1";
   EXPECT_EQ(rules_of(facts), Rules{"endless-retention"});

@@ -1,8 +1,11 @@
 #include "survey/group_lag.h"
 
 #include <algorithm>
+#include <limits>
 #include <map>
 
+#include "client/settings_admin.h"
+#include "config/share_settings.h"
 #include "survey/first_unread.h"
 
 namespace moldau::survey {
@@ -47,6 +50,24 @@ rt::Task<client::ClientResult<void>> add_ages(client::Cluster& cluster, Lags& la
   co_return {};
 }
 
+// A record that waits for its share group's delay is not late. Whoever may not see the group's
+// settings gets the whole age.
+rt::Task<> pass_delay(client::Cluster& cluster, base::GroupId group, Lags& lags) {
+  client::SettingsAdmin admin(cluster);
+  const auto settings = co_await admin.describe_one(client::ConfigResource::kGroup, group.value());
+  if (!settings) co_return;
+  config::Values values;
+  for (const auto& setting : settings->configs) {
+    if (setting.value) values[setting.name] = *setting.value;
+  }
+  const auto delay = config::resolve_share_group({}, values).delay;
+  if (!delay) co_return;
+  const base::Timestamp last(std::numeric_limits<std::int64_t>::max() - delay->count());
+  for (auto& [id, lag] : lags) {
+    if (lag.unread_since) lag.unread_since = std::min(*lag.unread_since, last) + delay->count();
+  }
+}
+
 }  // namespace
 
 std::optional<std::int64_t> PartitionLag::records() const {
@@ -75,6 +96,7 @@ rt::Task<client::ClientResult<GroupLag>> group_lag(client::Cluster& cluster, bas
   }
   CO_TRY(co_await add_ends(cluster, lags));
   CO_TRY(co_await add_ages(cluster, lags, with_ages));
+  if (with_ages && result.group.type == "share") co_await pass_delay(cluster, group, lags);
   for (auto& [partition, lag] : lags) {
     lag.partition = partition;
     result.partitions.push_back(lag);

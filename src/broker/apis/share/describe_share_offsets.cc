@@ -209,7 +209,12 @@ void add_share_lags(const metadata::Image& image, const ShareSummaries& summarie
     if (!all_starts && lag == 0 && is_unread_share(summary.state)) continue;
     partition.start_offset = summary.state.start_offset;
     partition.lag = lag;
-    if (lag > 0) partition.unknown_tags = ends.at(place).waits;
+    if (lag <= 0) continue;
+    // A leader learns of a reset only with its next summary, and has the old numbers until then.
+    const auto waits = wire::share_waits_in(ends.at(place).waits);
+    if (waits && waits->backoff + waits->delay + waits->key <= lag) {
+      partition.unknown_tags = ends.at(place).waits;
+    }
   }
 }
 

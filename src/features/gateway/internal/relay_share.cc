@@ -12,6 +12,7 @@
 #include "apis/api_context.h"
 #include "apis/records/session_charge.h"
 #include "apis/records/share_member.h"
+#include "config/share_settings.h"
 #include "gateway/internal/router.h"
 #include "rt/scope.h"
 #include "rt/sleep.h"
@@ -215,6 +216,7 @@ class RelayedShare {
   rt::Task<> poll(Leg* leg, rt::StopToken enough) {
     const RequestContext& context = request_->context;
     const auto frame = frame_of(*request_, leg->request);
+    const base::Instant began = shard_->loop().now();
     std::optional<base::SharedBytes> served;
     if (!frame) {
       fail(leg->node, kPartUnwritable);
@@ -242,7 +244,26 @@ class RelayedShare {
       fail_partitions(*leg, wire::ErrorCode::kNotLeaderOrFollower);
     }
     leg->returned = true;
-    if (has_news(leg->response) || std::ranges::all_of(legs_, &Leg::returned)) enough_.set();
+    if (has_news(leg->response) || std::ranges::all_of(legs_, &Leg::returned) ||
+        awaits_acknowledgements(*leg, shard_->loop().now() - began)) {
+      enough_.set();
+    }
+  }
+
+  // In an ordered group a leader ends its wait early when the member holds up a key, because the
+  // member's acknowledgements may be queued behind this fetch.
+  [[nodiscard]] bool awaits_acknowledgements(const Leg& leg, base::Duration waited) const {
+    if constexpr (kFetches) {
+      if (leg.request.max_records <= 0 || waited >= leg.request.max_wait_ms ||
+          leg.response.error_code != wire::ErrorCode::kNone ||
+          leg.response.throttle_time_ms.count() > 0) {
+        return false;
+      }
+      const base::GroupId group = head_.group_id.value_or(base::GroupId());
+      const auto& own = image_->configs(metadata::ResourceType::kGroup, group.view());
+      return !own.empty() && config::resolve_share_group({}, own).orders_by_key;
+    }
+    return false;
   }
 
   static bool has_news(const Response& response) {

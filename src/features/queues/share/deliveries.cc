@@ -69,7 +69,7 @@ class Deliveries::Picker {
         picks.push_back({{at, offsets.end}});
       } else if (batch_->offsets.first > at) {
         picks.push_back({{at, std::min(offsets.end, batch_->offsets.first)}});
-      } else if (!batch_->deliverable || batch_->awaited) {
+      } else if (!is_for_members(*batch_)) {
         picks.push_back({{at, std::min(offsets.end, batch_->offsets.end)}, false, batch_->awaited});
       } else if (!take({at, std::min(offsets.end, batch_->offsets.end)}, count)) {
         acquisition.complete = true;
@@ -83,6 +83,12 @@ class Deliveries::Picker {
   Acquisition acquisition;
 
  private:
+  // As in Kafka a member gets a marker, and acknowledges it as a gap. librdkafka does not if the
+  // marker comes alone, so it would go through all back-offs.
+  [[nodiscard]] bool is_for_members(const LogBatch& batch) const {
+    return batch.deliverable && !batch.awaited && !(batch.marker && rules_->lets_records_wait());
+  }
+
   // A record that keeps failing may be what crashes its consumer. It travels with fewer and fewer
   // others, so that they do not reach the delivery limit with it. Nothing for all other records.
   [[nodiscard]] std::optional<std::int64_t> company_max(std::int16_t count) const {
@@ -182,6 +188,16 @@ Waiting Deliveries::waiting() const {
   return {.backoff = backing_off_, .delay = plan_.waiting.delay, .key = plan_.waiting.key};
 }
 
+std::optional<base::Instant> Deliveries::locked_at(std::string_view member) const {
+  std::optional<base::Instant> latest;
+  for (const Range& range : ranges_) {
+    if (range.state != State::kAcquired || range.is_reserved()) continue;
+    const base::Instant began = range.deadline - rules_.lock_duration;
+    if (range.holder->member == member) latest = std::max(latest.value_or(began), began);
+  }
+  return latest;
+}
+
 std::optional<base::Offset> Deliveries::next_offset() const {
   if (!plan_.ready.empty()) return plan_.ready.front().offsets.first;
   if (rules_.is_scheduled()) return plan_.unknown;
@@ -259,6 +275,29 @@ void Deliveries::learn(const Outline& outline) {
 void Deliveries::forget_outlines() {
   schedule_ = {};
   make_plan();
+}
+
+std::vector<Offsets> Deliveries::seen_unfinished() const {
+  std::vector<Offsets> unfinished;
+  for (const Range& range : ranges_) {
+    if (!is_settled(range.state) && !range.awaited) unfinished.push_back({range.first, range.end});
+  }
+  if (end() < seen_end()) unfinished.push_back({end(), seen_end()});
+  return unfinished;
+}
+
+bool Deliveries::pass_removed(std::span<const Offsets> removed) {
+  if (removed.empty()) return false;
+  std::vector<Span> gaps;
+  gaps.reserve(removed.size());
+  for (const Offsets& offsets : removed) gaps.push_back({offsets});
+  if (end() < removed.back().end) ranges_.push_back({end(), removed.back().end});
+  bool held = false;
+  change_ranges<Span>(gaps, [&](Range& range, const Span&) {
+    held = held || range.state == State::kAcquired;
+    if (range.state == State::kAvailable && !range.awaited) settle(range, State::kArchived);
+  });
+  return held;
 }
 
 bool Deliveries::set_time(base::Timestamp time) {

@@ -5,6 +5,7 @@
 // KIP-1206, KIP-1222, SharePartition.java (4.4).
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -40,6 +41,8 @@ struct LogBatch {
   std::size_t bytes = 0;
   bool deliverable = true;  // false for an empty or aborted batch
   bool awaited = false;     // it stands for lost records that another replica may have
+  bool marker = false;      // of a transaction
+  bool sparse = false;      // some of its offsets may have no record
 };
 
 // A part of the log without omissions: where it has no batch, there is no record.
@@ -114,6 +117,8 @@ class Deliveries {
   [[nodiscard]] std::int64_t archiving() const { return archiving_; }
   [[nodiscard]] base::Instant wake_at() const { return wake_at_; }
   [[nodiscard]] Waiting waiting() const;
+  // When the latest lock of the member has begun. Nothing if it holds no record.
+  [[nodiscard]] std::optional<base::Instant> locked_at(std::string_view member) const;
   // Whether an available record would get a back-off from the next load.
   [[nodiscard]] bool has_retries() const { return has_retries_; }
 
@@ -124,6 +129,13 @@ class Deliveries {
   // The log will show other records than those that were learned.
   void forget_outlines();
   [[nodiscard]] const Schedule& schedule() const { return schedule_; }
+  // No offset from here on has been delivered or learned.
+  [[nodiscard]] base::Offset seen_end() const { return std::max(end(), schedule_.end()); }
+  // The offsets below seen_end() that members have still to finish. They ascend.
+  [[nodiscard]] std::vector<Offsets> seen_unfinished() const;
+  // Archives the available ones of these offsets, whose records are gone. True when a member holds
+  // one of the others, which may so become available.
+  bool pass_removed(std::span<const Offsets> removed);
   // The cluster's time, for the delay. It may go back. True when a record has become due.
   bool set_time(base::Timestamp time);
   [[nodiscard]] std::optional<base::Timestamp> next_due() const { return plan_.next_due; }

@@ -71,19 +71,22 @@ std::optional<share::LogBatch> outline_of(base::Bytes head, base::Offset from,
     // A compressed message of the old formats names only its last offset.
     const record::BatchAttributes attributes{
         std::to_integer<std::uint8_t>(head[record::kHeaderToMagicBytes])};
-    return share::LogBatch{{attributes.compressed() ? std::min(from, offset) : offset, offset + 1},
-                           bytes};
+    return share::LogBatch{
+        .offsets = {attributes.compressed() ? std::min(from, offset) : offset, offset + 1},
+        .bytes = bytes,
+        .sparse = attributes.compressed()};
   }
   if (head.size() < record::kBatchHeaderBytes) return std::nullopt;
   const auto header = record::parse_header(head);
   if (!header) return std::nullopt;
-  // As in Kafka a member gets a marker, and acknowledges it as a gap.
-  const bool deliverable =
-      header->record_count > 0 && (header->attributes.control() || !aborted.contain(*header));
-  return share::LogBatch{{offset, header->next_offset()},
-                         bytes,
-                         deliverable,
-                         awaits && record::is_placeholder(*header)};
+  const bool marker = header->attributes.control();
+  return share::LogBatch{
+      .offsets = {offset, header->next_offset()},
+      .bytes = bytes,
+      .deliverable = header->record_count > 0 && (marker || !aborted.contain(*header)),
+      .awaited = awaits && record::is_placeholder(*header),
+      .marker = marker,
+      .sparse = header->record_count < header->next_offset() - offset};
 }
 
 }  // namespace

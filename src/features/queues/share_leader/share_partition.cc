@@ -167,7 +167,13 @@ void SharePartition::changed() {
   shares_->counts().expired += tally.expired;
   shares_->counts().at_limit += tally.at_limit;
   work_.notify_all();
-  if (deliveries_->next_offset()) wake_waiters();
+  const bool keys_waited = std::exchange(keys_wait_, deliveries_->waiting().key > 0);
+  if (deliveries_->next_offset() || (keys_wait_ && !keys_waited)) wake_waiters();
+}
+
+std::optional<base::Instant> SharePartition::holds_up_since(std::string_view member) const {
+  if (deliveries_ == nullptr || deliveries_->waiting().key == 0) return std::nullopt;
+  return deliveries_->locked_at(member);
 }
 
 void SharePartition::wake_waiters() {

@@ -71,6 +71,8 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   // Loads and reads what a fetch of so many records needs. It clears `may_read` when it reads.
   // Without that it begins a read only while memory is ample.
   [[nodiscard]] Outlook prepare(std::int64_t records, bool& may_read);
+  // When the member got its latest record, if it holds any and records wait for their key.
+  [[nodiscard]] std::optional<base::Instant> holds_up_since(std::string_view member) const;
   // After a prepare() that has found bytes. Appends the batches.
   [[nodiscard]] share::Acquisition acquire(const share::AcquireTerms& terms,
                                            base::ByteChain& records);
@@ -132,6 +134,11 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   [[nodiscard]] Outlook learn_soon(base::Offset from);
   static rt::Task<> learn_later(std::shared_ptr<SharePartition> self, ReadAhead read,
                                 OutlineTerms terms, std::uint64_t view);
+  // Finds the offsets of the read whose records compaction has removed since they were seen. True
+  // until that is done.
+  bool sifts();
+  static rt::Task<> sift_later(std::shared_ptr<SharePartition> self, ReadAhead read,
+                               std::vector<share::Offsets> unfinished, std::uint64_t view);
   // Tells the next fetches, and lets none of them read for a moment.
   rt::Task<> pause_after(Problem problem);
   // Others have the memory, and the caller's unit of `turn`, while it waits for a download.
@@ -187,6 +194,10 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
 
   ScheduleCharge charge_;
   bool learning_ = false;
+  bool sifted_ = true;  // ahead_ needs no further sift
+  bool sifting_ = false;
+  std::vector<share::Offsets> removed_;  // what the sift has found, while a member holds some of it
+  bool keys_wait_ = false;               // at the last change
   std::uint64_t view_ = 0;  // changes when what was read no longer holds for the deliveries
 
   bool writing_letters_ = false;

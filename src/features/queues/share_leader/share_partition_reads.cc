@@ -50,13 +50,15 @@ Outlook SharePartition::prepare(std::int64_t records, bool& may_read) {
     const std::optional<base::Offset> from = deliveries_->next_offset();
     if (!from || *from >= end || barren_ == share::Offsets{*from, end}) return {};
     const bool unknown = from == deliveries_->unknown_offset();
-    if (unknown && learning_) return {.busy = true};
+    if ((unknown && learning_) || sifting_) return {.busy = true};
     if (!ahead_.stretch().offsets.contains(*from) &&
         !read_now(*partition, read_terms(*from, records), reads < kReadsInARowMax, may_read)) {
       return {.busy = reading_};
     }
     if (unknown) return learn_soon(*from);
+    if (sifts()) return {.busy = true};
     const std::uint64_t version = deliveries_->version();
+    if (!deliveries_->pass_removed(removed_)) removed_ = {};
     static_cast<void>(deliveries_->acquire(ahead_.stretch(), {}));
     if (deliveries_->version() == version) {
       const std::int64_t offsets = std::min<std::int64_t>(end - *from, INT32_MAX);
@@ -121,6 +123,7 @@ std::optional<Problem> SharePartition::keep_read(const ReadTerms& terms, ReadOut
     return Problem{wire::ErrorCode::kCorruptMessage};
   }
   ahead_ = std::move(*ahead);
+  sifted_ = deliveries_ == nullptr || read.first >= deliveries_->seen_end();
   ahead_used_at_ = now();
   hold_.set(ahead_.size());
   bytes_per_offset_ = ahead_.size() / static_cast<std::size_t>(read.size()) + 1;
@@ -130,6 +133,7 @@ std::optional<Problem> SharePartition::keep_read(const ReadTerms& terms, ReadOut
 
 void SharePartition::drop_read() {
   ahead_ = {};
+  removed_ = {};
   if (reading_) return;
   hold_.set(0);
   reader_.pass = {};
@@ -200,6 +204,7 @@ Outlook SharePartition::learn_soon(base::Offset from) {
   const auto read = static_cast<std::size_t>(ahead_.stretch().offsets.end - from);
   const std::size_t wanted = std::max(std::min(schedule.size() + read, most), schedule.size() + 1);
   if (wanted > charge_.records() && !charge_.set(wanted)) {
+    shares_->node().loaded_reserve.note_refusal(now());
     shares_->log().write(base::LogLevel::kWarn,
                          "{} looks only {} records ahead for order and delay, because the memory "
                          "for groups is short; add brokers, cores or memory",
@@ -234,6 +239,30 @@ rt::Task<> SharePartition::learn_later(std::shared_ptr<SharePartition> self, Rea
     }
   }
   self->learning_ = false;
+  self->wake_waiters();
+}
+
+// librdkafka acknowledges no gap of a response without a record. Such an offset would hold up its
+// key for all locks and back-offs that the delivery limit allows.
+bool SharePartition::sifts() {
+  if (!settings_->rules.lets_records_wait() || std::exchange(sifted_, true)) return false;
+  if (std::ranges::none_of(ahead_.stretch().batches, &share::LogBatch::sparse)) return false;
+  sifting_ = true;
+  ahead_used_at_ = now();
+  shares_->scope().spawn(
+      sift_later(shared_from_this(), ahead_, deliveries_->seen_unfinished(), view_));
+  return true;
+}
+
+rt::Task<> SharePartition::sift_later(std::shared_ptr<SharePartition> self, ReadAhead read,
+                                      std::vector<share::Offsets> unfinished, std::uint64_t view) {
+  std::vector<share::Offsets> removed =
+      co_await rt::run_work(self->shares_->loop(), [&] { return removed_among(read, unfinished); });
+  if (self->look() != nullptr && view == self->view_) {
+    if (self->deliveries_->pass_removed(removed)) self->removed_ = std::move(removed);
+    self->changed();
+  }
+  self->sifting_ = false;
   self->wake_waiters();
 }
 

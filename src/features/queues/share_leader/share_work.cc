@@ -17,6 +17,10 @@ namespace {
 // A fetch waits so long for a state that is being loaded or a read of the disk, whatever its
 // max_wait_ms. Otherwise one that never waits might never get a record.
 constexpr base::Duration kBusyWait = std::chrono::milliseconds(500);
+// A member that holds up a key waits for that part of the time for which it has had its records,
+// and at least for the minimum. So a slow member fetches ever more rarely.
+constexpr int kHeldTimeToWait = 4;
+constexpr base::Duration kHolderWaitMin = std::chrono::milliseconds(5);
 
 // A fetch that waits for the share partitions of one loop.
 class ShareWaiter {
@@ -213,6 +217,16 @@ rt::Task<> ShareWork::wait_on(Part* part, rt::Event* enough) {
   if (part->urgent || std::ranges::all_of(parts_, &Part::returned)) enough->set();
 }
 
+// franz-go fetches ahead, and sends no acknowledgement while a fetch is under way. That fetch would
+// wait for records that only the acknowledgement behind it can free.
+base::Instant ShareWork::deadline_in(const SharePartition& partition) const {
+  const auto since = partition.holds_up_since(terms_.acquire.holder->member);
+  if (!since) return terms_.deadline;
+  // A lock seems to begin in the future after the group's lock duration was shortened.
+  const base::Duration held = std::chrono::abs(began_ - *since);
+  return std::min(terms_.deadline, began_ + std::max(kHolderWaitMin, held / kHeldTimeToWait));
+}
+
 rt::Task<> ShareWork::wait_here(Part* part, rt::StopToken token) {
   rt::Loop& loop = part->shares->loop();
   ShareWaiter waiter(loop);
@@ -221,24 +235,28 @@ rt::Task<> ShareWork::wait_here(Part* part, rt::StopToken token) {
     bool may_read = true;
     bool busy = false;
     std::size_t bytes = 0;
+    base::Instant deadline = terms_.deadline;
     for (ShareItem* item : part->items) {
       if (!item->fetches) continue;
       Outlook outlook;
       auto partition = prepare(*part, *item, outlook, may_read);
       part->urgent = part->urgent || partition == nullptr;
+      if (partition != nullptr) deadline = std::min(deadline, deadline_in(*partition));
       if (first && partition != nullptr) waiter.watch(std::move(partition));
       busy = busy || outlook.busy;
       bytes += std::min(outlook.bytes, terms_.acquire.bytes_max);
     }
-    const bool due = part->urgent || loop.now() >= terms_.deadline;
+    const bool due = part->urgent || loop.now() >= deadline;
     if (bytes > 0 && (due || bytes * parts_.size() >= terms_.bytes_min)) {
       if (!claimed_.exchange(true)) acquire(*part);
       if (!first) loop.count_reader_woken();
       part->urgent = true;
     }
-    const base::Instant until =
-        busy && due ? std::max(terms_.deadline, began_ + kBusyWait) : terms_.deadline;
-    if (part->urgent || loop.now() >= until) break;
+    const base::Instant until = busy && due ? std::max(deadline, began_ + kBusyWait) : deadline;
+    if (part->urgent || loop.now() >= until) {
+      part->urgent = part->urgent || deadline < terms_.deadline;
+      break;
+    }
     co_await waiter.signal.wait(until, token);
   }
   part->waiting = nullptr;

@@ -68,7 +68,7 @@ class ShareWork {
     std::vector<ShareItem*> items{};
     bool fetches = false;  // some item may still bring records
     bool busy = false;
-    bool urgent = false;  // its wait has ended with records or a problem
+    bool urgent = false;  // its wait has ended early, or with records or a problem
     bool ended = false;
     rt::Signal* waiting = nullptr;
     bool confirms_no_more = false;
@@ -97,6 +97,8 @@ class ShareWork {
                                           bool& may_read) const;
   void acquire(Part& part);
   void acquire(SharePartition& partition, ShareItem& item);
+  // Until when the fetch may wait for records of that partition.
+  [[nodiscard]] base::Instant deadline_in(const SharePartition& partition) const;
   rt::Task<> wait_here(Part* part, rt::StopToken token);
   static rt::Task<> end_here(Part* part);
   static rt::Task<> cut_here(Part* part);

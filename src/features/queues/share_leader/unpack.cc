@@ -1,4 +1,4 @@
-// Both check a batch's checksum first: an outline archives offsets, and a cut gets a new checksum.
+// All check a batch's checksum first: offsets get archived, and a cut gets a new checksum.
 #include "share_leader/unpack.h"
 
 #include <algorithm>
@@ -35,6 +35,35 @@ bool outline_batch(const base::SharedBytes& bytes, share::Offsets offsets,
         record.key ? std::max(base::sip_hash_low(terms.secret, *record.key), share::kNoKey + 1)
                    : share::kNoKey;
     outline.records.push_back({record.offset, record.timestamp, key});
+  }
+}
+
+std::span<const share::Offsets> beyond(std::span<const share::Offsets> all, base::Offset offset) {
+  const auto is_before = [offset](const share::Offsets& one) { return one.end <= offset; };
+  return {std::ranges::partition_point(all, is_before), all.end()};
+}
+
+// Appends those of `asked` that the batch has no record for. False when it cannot be read.
+bool add_removed(const base::SharedBytes& bytes, share::Offsets offsets,
+                 std::span<const share::Offsets> asked, record::CodecContexts& contexts,
+                 std::vector<share::Offsets>& removed) {
+  const auto batch = record::BatchView::parse(bytes);
+  if (!batch || !batch->check_crc()) return false;
+  auto reader = record::OutlineReader::open(*batch, contexts, record::OutlineReader::Keys::kWanted);
+  if (!reader) return false;
+  base::Offset at = offsets.first;
+  for (record::RecordView record;;) {
+    const auto more = reader->next(record);
+    if (!more) return false;
+    const base::Offset upto = *more ? record.offset : offsets.end;
+    if (upto < offsets.first) continue;
+    if (upto < at || upto > offsets.end) return false;
+    for (const share::Offsets& one : beyond(asked, at)) {
+      if (at == upto || one.first >= upto) break;
+      removed.push_back({std::max(one.first, at), std::min(one.end, upto)});
+    }
+    if (!*more) return true;
+    at = upto + 1;
   }
 }
 
@@ -98,6 +127,22 @@ std::optional<share::Outline> outline_records(const ReadAhead& read, const Outli
   });
   if (outline.offsets.size() <= 0) return std::nullopt;
   return outline;
+}
+
+std::vector<share::Offsets> removed_among(const ReadAhead& read,
+                                          std::span<const share::Offsets> offsets) {
+  std::vector<share::Offsets> removed;
+  record::CodecContexts contexts;
+  read.for_each_batch([&](const share::LogBatch& batch, const auto& bytes) {
+    offsets = beyond(offsets, batch.offsets.first);
+    if (offsets.empty()) return false;
+    if (!batch.sparse || !batch.deliverable || batch.awaited) return true;
+    if (offsets.front().first >= batch.offsets.end) return true;
+    const std::size_t before = removed.size();
+    if (!add_removed(bytes(), batch.offsets, offsets, contexts, removed)) removed.resize(before);
+    return true;
+  });
+  return removed;
 }
 
 base::ByteChain cut_batches(const base::ByteChain& batches,

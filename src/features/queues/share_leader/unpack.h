@@ -1,10 +1,12 @@
-// What order and delay need of the inside of batches: the keys and timestamps of their records, and
-// a batch without the records that a member has not acquired. Both belong on rt::Work.
+// What order and delay need of the inside of batches: the keys and timestamps of their records, the
+// offsets that have lost theirs, and a batch without the records that a member has not acquired.
+// All belong on rt::Work.
 #pragma once
 
 #include <cstddef>
 #include <optional>
 #include <span>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/sip_hash.h"
@@ -22,6 +24,11 @@ struct OutlineTerms {
 // It ends before a batch that cannot be read. Nothing when that is the first.
 [[nodiscard]] std::optional<share::Outline> outline_records(const ReadAhead& read,
                                                             const OutlineTerms& terms);
+
+// Those of the offsets, which ascend, that lie in a batch of the read and have no record there. A
+// batch that cannot be read counts as whole.
+[[nodiscard]] std::vector<share::Offsets> removed_among(const ReadAhead& read,
+                                                        std::span<const share::Offsets> offsets);
 
 // Cuts each batch of which less than half is acquired, as compaction would. A batch stays whole if
 // that fails, because a client gives up an acquired offset whose record is missing.
