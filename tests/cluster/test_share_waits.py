@@ -3,13 +3,20 @@
 import concurrent.futures
 import json
 import struct
+import sys
 
-from harness import Cluster, expect, guards
+from harness import ROOT, Cluster, expect, guards
 from share_wire import ACCEPT, FAST, REJECT, RELEASE, Member, Queue, ask, batch, port_of
 from batches import Record
 
+sys.path.append(str(ROOT / "tests/balancers"))
+
+from balancers import add_listener  # isort: skip
+from ports import free_ports  # isort: skip
+
 ORDER = "moldau.share.order=key"
 HOUR = 3_600_000
+REFUSALS = 'moldau_limit_refusals_total{limit="share.partitions"'
 
 
 def same(found, expected):
@@ -28,6 +35,11 @@ def records_in_first_batch(member):
     return struct.unpack(">i", member.entries[0]["records"][57:61])[0]
 
 
+def values_of(node, series):
+    lines = node.get("/metrics")[1].splitlines()
+    return [float(line.split()[-1]) for line in lines if line.startswith(series)]
+
+
 def check_wake_ups(cluster):
     """Each fetch waits for longer than the test's connections do, unless it is woken."""
     queue = Queue(cluster, "woken", 1, ORDER, "moldau.share.backoff.ms=200",
@@ -41,6 +53,71 @@ def check_wake_ups(cluster):
         waiting = pool.submit(bob.fetch, wait=HOUR)
         same(ann.acknowledge([(0, 0, ACCEPT)]), 0)
         same(waiting.result(), [(1, 1, 1)])
+
+
+def check_holders_do_not_wait(cluster, port):
+    """franz-go acknowledges only after its fetch has returned. The other partitions are empty."""
+    queue = Queue(cluster, "held", 6, ORDER, "moldau.share.delay.ms=0",
+                  "share.record.lock.duration.ms=60000")
+    ann = Member(queue, port, "ann")
+    queue.append(keyed("a"))
+    same(ann.fetch(wait=HOUR), [(0, 0, 1)])
+    for offset, age in (1, 1000), (2, -500):
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            waiting = pool.submit(ann.fetch, wait=HOUR)
+            expect(not concurrent.futures.wait([waiting], 0.2).done, "no record waits for her")
+            queue.append(keyed("a", age=age))
+            same(waiting.result(), [])
+        same(ann.fetch(wait=HOUR), [])
+        same(ann.fetch(acks=[(offset - 1, offset - 1, ACCEPT)], wait=HOUR), [(offset, offset, 1)])
+    ann.hang_up()
+
+
+def check_compaction(cluster):
+    """The leader has seen all records before compaction removes three from within their batch."""
+    cluster.create_topic("compacted", 1, *(word for setting in (
+        "cleanup.policy=compact", "segment.ms=1", "min.cleanable.dirty.ratio=0.01",
+        f"min.compaction.lag.ms={HOUR}") for word in ("--config", setting)))
+    queue = Queue(cluster, "compacted", 1, ORDER, is_new=False)
+    ann = member_of(queue)
+    queue.append(keyed("aaaab", packed=True, age=1000))
+    same(ann.fetch(), [(0, 0, 1), (4, 4, 1)])
+    queue.append(keyed("b"))
+    cluster.run("config", "set", "topic", queue.name, "min.compaction.lag.ms=0")
+    cluster.wait("three records are gone", lambda: len(cluster.run(
+        "consume", queue.name, "--from", "beginning", "--exit").stdout.splitlines()) <= 3)
+    # The leader keeps its last read, which has those records, for a second after it has used it.
+    bob = member_of(queue, "bob")
+    same([bob.fetch(wait=0), bob.fetch(wait=1200)], [[], []])
+    same(ann.fetch(acks=[(0, 0, RELEASE)]), [(3, 3, 1)])
+
+
+def check_delays_are_no_lag(cluster):
+    """Both groups have the setting, which has no effect on the consumer group."""
+    def behind(group):
+        described = json.loads(cluster.run("group", "describe", group, "--json").stdout)
+        gauge = values_of(cluster[1], f'moldau_group_lag_seconds{{group="{group}"')
+        return [int(seconds // 3600)
+                for seconds in (described[0]["partitions"][0]["seconds_behind"], *gauge)]
+
+    def dangers():
+        lines = cluster.run("check", status=None).stdout.count("reaches retention.ms")
+        return lines, sum(values_of(cluster[1], 'moldau_dangers{rule="share-delay-beyond'))
+
+    queue = Queue(cluster, "later", 1, "moldau.share.delay.ms=1d")
+    queue.append(keyed("ab", age=3 * HOUR))
+    same(member_of(queue).fetch(wait=0), [])
+    cluster.run("group", "reset", "classic", "--topic", "later", "--to", "beginning", "--execute")
+    cluster.run("config", "set", "group", "classic", "moldau.share.delay.ms=8d")
+    cluster.wait("no record is due", lambda: behind("later") == [0, 0])
+    same(behind("classic"), [3, 3])
+    same(dangers(), (0, 0))
+    queue.set("moldau.share.delay.ms=8d")
+    cluster.wait("the danger", lambda: dangers() == (1, 1))
+    cluster.run("group", "reset", "later", "--to", "1", "--execute")
+    same(waiting_in(cluster, "later"), [None])
+    queue.set("moldau.share.delay.ms=1h")
+    cluster.wait("the record is late", lambda: behind("later") == [2, 2])
 
 
 def check_trims_and_letters(cluster):
@@ -78,14 +155,26 @@ def check_transactions(cluster):
     same(ann.fetch(acks=[(3, 3, ACCEPT)]), [(4, 4, 1)])
     same(ann.acknowledge([(4, 4, ACCEPT)]), 0)
     cluster.wait("the last marker is passed", lambda: queue.start_offset() == 6)
+    ann.hang_up()
+    for backoff, acquired in (0, [(3, 5, 1)]), (HOUR, [(3, 4, 1)]):
+        queue.set("moldau.share.order=none", f"moldau.share.backoff.ms={backoff}")
+        cluster.run("group", "reset", queue.name, "--to", "3", "--execute")
+        bob = member_of(queue, f"bob{backoff}")
+        same(bob.fetch(), acquired)
+        same(bob.acknowledge([(*acquired[0][:2], ACCEPT)]), 0)
+        same(queue.start_offset(), 6)
 
 
 @guards("queue")
 def test_one_node(folder):
-    with Cluster(folder, 1, FAST) as cluster:
+    with Cluster(folder, 1, FAST | {"log.cleaner.backoff.ms": 100}) as cluster:
         check_wake_ups(cluster)
+        check_holders_do_not_wait(cluster, port_of(cluster[1]))
+        check_compaction(cluster)
+        check_delays_are_no_lag(cluster)
         check_trims_and_letters(cluster)
         check_transactions(cluster)
+        same(sum(values_of(cluster[1], REFUSALS)), 0)
 
 
 def waiting_in(cluster, group):
@@ -95,7 +184,11 @@ def waiting_in(cluster, group):
 
 def test_each_leader_says_why_records_wait(folder):
     """Only one of the three leaders is the group's coordinator."""
-    with Cluster(folder, 3, FAST) as cluster:
+    with Cluster(folder, 3, FAST, start=False) as cluster:
+        entries = add_listener(cluster, "FRONT", advertised=f"127.0.0.1:{free_ports(1)[0]}",
+                               settings={"moldau.routing": "any"})
+        cluster.format()
+        cluster.start()
         queue = Queue(cluster, "work", 3, ORDER, f"moldau.share.backoff.ms={HOUR}",
                       "moldau.share.delay.ms=0")
         members = []
@@ -125,6 +218,7 @@ def test_each_leader_says_why_records_wait(folder):
                  {partition: [(0, 0, 2), (1, 5, 1)]})
         same(waiting_in(cluster, "work"), [None] * 3)
         expect("wait" not in cluster.run("group", "describe", "work").stdout, "nothing waits")
+        check_holders_do_not_wait(cluster, next(iter(entries.values())))
 
 
 def test_windows_shrink_when_the_memory_for_groups_is_short(folder):
@@ -156,6 +250,7 @@ def test_windows_shrink_when_the_memory_for_groups_is_short(folder):
         expect(1152 / 2 < used() <= 1152 * 3 / 4 + partitions, f"{used()} units")
         seen = node.metric('moldau_share_records_waiting{reason="key"}')
         expect(seen < partitions * 3999, "each window is whole")
+        expect(sum(values_of(node, REFUSALS)) > 0, "no refusal is counted")
         for offset in range(1, 70):
             take(offset, {index: [(offset - 1, offset - 1, ACCEPT)] for index in range(partitions)})
         queue.set("moldau.share.order=none")

@@ -97,6 +97,21 @@ TEST_F(ScheduleTest, TheBackoffDoublesUpToItsLimitAndBeginsAgainWithALoad) {
   EXPECT_EQ(fetch(), "0") << "a change applies at once";
 }
 
+TEST_F(ScheduleTest, ARemovedRecordIsFinishedOnceNoMemberHoldsIt) {
+  begin("aaab");
+  EXPECT_EQ(fetch(), "0 3");
+  EXPECT_EQ(deliveries.locked_at("ann"), now);
+  EXPECT_FALSE(deliveries.locked_at("bob"));
+  const std::vector removed{between(0, 2)};
+  EXPECT_TRUE(deliveries.pass_removed(removed));
+  EXPECT_EQ(deliveries.seen_unfinished(),
+            (std::vector{between(0, 1), between(2, 3), between(3, 4)}));
+  EXPECT_EQ(fetch(), "");
+  say(kRelease, 0);
+  EXPECT_FALSE(deliveries.pass_removed(removed));
+  EXPECT_EQ(fetch(), "2");
+}
+
 TEST_F(ScheduleTest, ALostLockCostsABackoffAndAnUnsentResponseNone) {
   rules.backoff = 1s;
   begin(".");

@@ -107,6 +107,23 @@ TEST_P(UnpackTest, OnlyABatchOfWhichLessThanHalfIsAcquiredIsCut) {
             (std::vector<std::int64_t>{0, 1, 2, 3, 4, 5, 9}));
 }
 
+TEST_P(UnpackTest, OnlyOffsetsThatAreAskedForAndHaveNoRecordAreRemoved) {
+  const auto removed = [this](const std::vector<share::Offsets>& asked) {
+    return removed_among(ReadAhead::of({base::Offset(0), end}, log, {}, false).value(), asked);
+  };
+  const auto between = [](std::int64_t first, std::int64_t last) {
+    return acquired(first, last).offsets;
+  };
+  write("ab");
+  write("abcdefghijklmnop");
+  log = cut_batches(log, std::vector{acquired(0, 2), acquired(4, 6), acquired(9, 10)});
+  EXPECT_EQ(removed({between(0, 7), between(8, 30)}),
+            (std::vector{between(2, 4), between(6, 7), between(8, 9), between(10, 18)}));
+  EXPECT_TRUE(removed({between(0, 2), between(4, 6)}).empty());
+  damage_last_byte();
+  EXPECT_TRUE(removed({between(0, 18)}).empty());
+}
+
 INSTANTIATE_TEST_SUITE_P(Codecs, UnpackTest,
                          testing::Values(record::Codec::kNone, record::Codec::kGzip,
                                          record::Codec::kSnappy, record::Codec::kLz4,
