@@ -60,6 +60,7 @@ def check_holders_do_not_wait(cluster, port):
     queue = Queue(cluster, "held", 6, ORDER, "moldau.share.delay.ms=0",
                   "share.record.lock.duration.ms=60000")
     ann = Member(queue, port, "ann")
+    cluster.wait("no partition has an error", lambda: not ann.fetch(wait=100) and not ann.entries)
     queue.append(keyed("a"))
     same(ann.fetch(wait=HOUR), [(0, 0, 1)])
     for offset, age in (1, 1000), (2, -500):
@@ -102,7 +103,7 @@ def check_delays_are_no_lag(cluster):
 
     def dangers():
         lines = cluster.run("check", status=None).stdout.count("reaches retention.ms")
-        return lines, sum(values_of(cluster[1], 'moldau_dangers{rule="share-delay-beyond'))
+        return lines, sum(values_of(cluster[1], 'moldau_dangers{finding="share-delay-'))
 
     queue = Queue(cluster, "later", 1, "moldau.share.delay.ms=1d")
     queue.append(keyed("ab", age=3 * HOUR))
