@@ -78,13 +78,20 @@ void unmark_values(CLI::App& command) {
   for (CLI::App* inner : command.get_subcommands({})) unmark_values(*inner);
 }
 
+bool takes_keys(const std::vector<const char*>& arguments) {
+  const std::string_view first = arguments.size() > 1 ? arguments[1] : "";
+  const auto is_erase = [](std::string_view word) { return word == "erase"; };
+  return first == "get" || (first == "topic" && std::ranges::any_of(arguments, is_erase));
+}
+
 // CLI11 takes "[a,b]" for the two values a and b, and "++" for the end of a command. But they may
-// be keys or names. So it gets such words with a zero byte behind them, which no argument can have.
+// be keys. So it gets such words with a zero byte behind them, which no argument can have. Scripts
+// may give lists to the other commands in that way.
 void parse_as_written(CLI::App& app, const std::vector<const char*>& arguments) {
   std::vector<std::string> reversed(arguments.rbegin(), arguments.rend() - 1);
   bool marked = false;
   for (std::string& word : reversed) {
-    if (word != "++" && !word.ends_with(']')) continue;
+    if (!takes_keys(arguments) || (word != "++" && !word.ends_with(']'))) continue;
     word += '\0';
     marked = true;
   }
