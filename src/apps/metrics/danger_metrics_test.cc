@@ -48,13 +48,9 @@ struct JudgedNode {
   void set(const std::string& key, const std::string& value) {
     metrics.check_inputs.settings.file[key] = value;
   }
-  void delay(const std::string& milliseconds) {
+  void delay_for_a_week() {
     metrics.groups.lags[0].partition.topic = base::TopicName("t");
-    apply(wire::ConfigRecord{
-        .resource_type = static_cast<std::int8_t>(metadata::ResourceType::kGroup),
-        .resource_name = "g",
-        .name = "moldau.share.delay.ms",
-        .value = milliseconds});
+    metrics.groups.lags[0].delay = std::chrono::days(7);
   }
   [[nodiscard]] std::string page() const {
     MetricsText text;
@@ -96,7 +92,7 @@ constexpr DangerCause kDangerCauses[] = {
            .value = "True"});
      }},
     {"group-lost-records", [](JudgedNode& n) { n.metrics.groups.lags[0].start = base::Offset(6); }},
-    {"share-delay-beyond-retention", [](JudgedNode& n) { n.delay("604800000"); }},
+    {"share-delay-beyond-retention", [](JudgedNode& n) { n.delay_for_a_week(); }},
     {"open-listener",
      [](JudgedNode& n) {
        n.set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
@@ -136,7 +132,7 @@ TEST(DangerMetrics, AWarningIsNoDanger) {
 
 TEST(DangerMetrics, ADelayWithinTheRetentionThatATopicInheritsIsNoDanger) {
   JudgedNode node;
-  node.delay("604800000");
+  node.delay_for_a_week();
   node.set("log.retention.hours", "169");
   EXPECT_TRUE(node.dangers().empty()) << node.page();
 }

@@ -152,7 +152,7 @@ void Storage::start() {
   state.scope.spawn(state.checkpoint_every(options.log_start_interval, {.log_starts = true}));
   constexpr base::Duration kIdleFilesPeriod = std::chrono::seconds(60);
   constexpr base::Duration kFlushPeriod = std::chrono::milliseconds(500);
-  state.scope.spawn(state.in_stores_every(options.retention_interval, &LogStore::apply_retention));
+  state.scope.spawn(state.keep_applying_retention());
   state.scope.spawn(state.in_stores_every(kIdleFilesPeriod, &LogStore::close_idle_files));
   state.scope.spawn(state.watch_removed_logs());
   if (options.sync == LogSync::kOs) {

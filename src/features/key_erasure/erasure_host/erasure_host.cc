@@ -142,7 +142,7 @@ void describe_erased(const BrokerServices& broker, const metadata::Image& image,
                      const metadata::Topic& topic, CompactResponse& response) {
   response.topic_id = topic.id;
   response.partition_count = static_cast<std::int32_t>(topic.partitions.size());
-  for (const auto& [id, broker] : image.brokers()) response.brokers.push_back(id);
+  for (const auto& [id, registration] : image.brokers()) response.brokers.push_back(id);
   for (const auto& [index, partition] : topic.partitions) {
     response.placement += 1 + std::int64_t{partition.partition_epoch.value()};
   }

@@ -161,6 +161,28 @@ rt::Task<> StorageState::in_stores_every(base::Duration interval, StoreWork work
   }
 }
 
+// After a pause of the machine, the timer fires before the session is renewed. Leaders expire
+// nothing then, so that pass is repeated as soon as they may.
+rt::Task<> StorageState::keep_applying_retention() {
+  const base::Duration interval = options.retention_interval;
+  const base::Duration retry = std::min<base::Duration>(interval, std::chrono::seconds(1));
+  const auto awaits_settings = [this] {
+    const auto& is_current = options.store.has_current_settings;
+    return is_current && !is_current(loop().now());
+  };
+  bool put_off = false;
+  base::Instant due;
+  while (co_await rt::sleep_for(loop(), put_off ? retry : interval, scope.token())) {
+    if (put_off && awaits_settings() && loop().now() < due) continue;
+    put_off = awaits_settings();
+    for (const auto& store : stores) {
+      co_await rt::call(loop(), store->loop(), store->apply_retention());
+    }
+    put_off = put_off || awaits_settings();
+    due = loop().now() + interval;
+  }
+}
+
 rt::Task<> StorageState::watch_removed_logs() {
   constexpr base::Duration kPeriod = std::chrono::seconds(5);
   while (co_await rt::sleep_for(loop(), kPeriod, scope.token())) co_await stop_removed_logs();
