@@ -53,6 +53,8 @@ rt::Task<client::ClientResult<void>> add_ages(client::Cluster& cluster, Lags& la
 // A record that waits for its share group's delay is not late. Whoever may not see the group's
 // settings gets the whole age.
 rt::Task<> pass_delay(client::Cluster& cluster, base::GroupId group, Lags& lags) {
+  const auto has_age = [](const auto& one) { return one.second.unread_since.has_value(); };
+  if (std::ranges::none_of(lags, has_age)) co_return;
   client::SettingsAdmin admin(cluster);
   const auto settings = co_await admin.describe_one(client::ConfigResource::kGroup, group.value());
   if (!settings) co_return;

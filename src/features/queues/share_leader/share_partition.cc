@@ -71,7 +71,7 @@ base::Instant SharePartition::next_look() const {
     at = std::min(at, now() + base::Milliseconds64(std::min(*due, last) - time));
   }
   if (shares_->crowded()) at = std::min(at, now() + kCrowdedStay);
-  return ahead_.size() > 0 ? std::min(at, ahead_used_at_ + kReadAheadTime) : at;
+  return ahead_.size() > 0 && !sifting_ ? std::min(at, ahead_used_at_ + kReadAheadTime) : at;
 }
 
 void SharePartition::unload(Problem why) {
@@ -119,7 +119,8 @@ Partition* SharePartition::look() {
   const bool freed = follow_settings();
   follow_log(*partition);
   const bool due = follow_time();
-  if (ahead_.size() > 0 && now() >= ahead_used_at_ + kReadAheadTime) drop_read();
+  // A sift that outlasted its read would begin again for ever.
+  if (ahead_.size() > 0 && !sifting_ && now() >= ahead_used_at_ + kReadAheadTime) drop_read();
   if (deliveries_->version() != version || freed || due) changed();
   return partition;
 }

@@ -263,6 +263,8 @@ rt::Task<> SharePartition::sift_later(std::shared_ptr<SharePartition> self, Read
     self->changed();
   }
   self->sifting_ = false;
+  self->ahead_used_at_ = self->now();
+  self->work_.notify_all();
   self->wake_waiters();
 }
 

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "rt/call.h"
-#include "rt/sleep.h"
 #include "storage/internal/cleaner/cleaning.h"
 #include "storage/internal/dirs/storage_state.h"
 
@@ -54,9 +53,10 @@ void StorageState::start_cleaners() {
 }
 
 rt::Task<> StorageState::run_cleaner() {
-  while (cleaners <= options.cleaner->threads) {
+  for (bool put_off = false; cleaners <= options.cleaner->threads;) {
     const base::Duration pause = std::max<base::Duration>(options.cleaner->backoff, kBackoffMin);
-    if (!co_await rt::sleep_for(loop(), pause, scope.token())) break;
+    if (!co_await await_next_pass(pause, put_off)) break;
+    put_off = awaits_settings();
     co_await clean_all_due();
   }
   --cleaners;

@@ -161,25 +161,29 @@ rt::Task<> StorageState::in_stores_every(base::Duration interval, StoreWork work
   }
 }
 
-// After a pause of the machine, the timer fires before the session is renewed. Leaders expire
-// nothing then, so that pass is repeated as soon as they may.
+bool StorageState::awaits_settings() {
+  const auto& is_current = options.store.has_current_settings;
+  return is_current && !is_current(loop().now());
+}
+
+// After a pause of the machine, the timers fire before the session is renewed. Leaders remove
+// nothing then, so a pass that was `put_off` is repeated as soon as they may.
+rt::Task<bool> StorageState::await_next_pass(base::Duration interval, bool put_off) {
+  constexpr base::Duration kRetry = std::chrono::seconds(1);
+  const base::Instant due = loop().now() + interval;
+  const base::Duration step = put_off ? std::min(interval, kRetry) : interval;
+  do {
+    if (!co_await rt::sleep_for(loop(), step, scope.token())) co_return false;
+  } while (loop().now() < due && awaits_settings());
+  co_return true;
+}
+
 rt::Task<> StorageState::keep_applying_retention() {
-  const base::Duration interval = options.retention_interval;
-  const base::Duration retry = std::min<base::Duration>(interval, std::chrono::seconds(1));
-  const auto awaits_settings = [this] {
-    const auto& is_current = options.store.has_current_settings;
-    return is_current && !is_current(loop().now());
-  };
-  bool put_off = false;
-  base::Instant due;
-  while (co_await rt::sleep_for(loop(), put_off ? retry : interval, scope.token())) {
-    if (put_off && awaits_settings() && loop().now() < due) continue;
+  for (bool put_off = false; co_await await_next_pass(options.retention_interval, put_off);) {
     put_off = awaits_settings();
     for (const auto& store : stores) {
       co_await rt::call(loop(), store->loop(), store->apply_retention());
     }
-    put_off = put_off || awaits_settings();
-    due = loop().now() + interval;
   }
 }
 

@@ -156,6 +156,9 @@ struct StorageState final : CheckpointWriter {
   [[nodiscard]] rt::Task<Result<std::shared_ptr<SpaceBudget>>> open_space(std::string path);
   [[nodiscard]] rt::Task<> watch_space(std::size_t index);
   [[nodiscard]] rt::Task<> delete_leftovers(std::size_t index);
+  [[nodiscard]] bool awaits_settings();
+  // Sleeps between two passes of retention or compaction. False when the storage stops.
+  [[nodiscard]] rt::Task<bool> await_next_pass(base::Duration interval, bool put_off);
   [[nodiscard]] rt::Task<> keep_applying_retention();
   [[nodiscard]] rt::Task<> watch_dropped(std::size_t index);
   [[nodiscard]] rt::Task<bool> list_dropped(std::size_t index, bool at_start);
