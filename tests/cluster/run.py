@@ -9,6 +9,7 @@ with --all or by a NAME that is part of the function's name. MOLDAU=PATH chooses
 
 import argparse
 import importlib
+import os
 import pathlib
 import shutil
 import signal
@@ -23,13 +24,25 @@ sys.path.append(str(HERE.parent))
 from outcomes import INCONCLUSIVE_STATUS, Inconclusive
 
 
+def import_tests(name):
+    """A file that imports confluent-kafka needs the Python in which that client is installed."""
+    try:
+        return importlib.import_module(name)
+    except ModuleNotFoundError as error:
+        python = HERE.parents[1] / "build/clients/python/bin/python"
+        if error.name != "confluent_kafka" or not python.exists() or str(python) == sys.executable:
+            raise
+        sys.stdout.flush()
+        os.execv(python, [python, *sys.argv])
+
+
 def find_tests(folder, only):
     # It puts the folders of the shared helpers on the path.
     importlib.import_module("harness")
     for path in sorted(folder.glob(f"{only.partition('.')[0]}.py" if only else "test_*.py")):
         # An earlier file's imports may have put a folder with a file of this name in front.
         sys.path.insert(0, str(folder))
-        for name, test in list(vars(importlib.import_module(path.stem)).items()):
+        for name, test in list(vars(import_tests(path.stem)).items()):
             if only and only != f"{path.stem}.{name}":
                 continue
             # tests/upgrade/releases.py puts None in the place of a test that does not apply.
@@ -48,7 +61,7 @@ def main():
     options = parser.parse_intermixed_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     passed = failed = skipped = inconclusive = 0
-    for name, test in find_tests(options.folder.resolve(), options.only):
+    for name, test in list(find_tests(options.folder.resolve(), options.only)):
         if options.names and not any(wanted in name for wanted in options.names):
             continue
         is_wanted = options.all or options.only or any(
