@@ -131,7 +131,7 @@ INSTANTIATE_TEST_SUITE_P(
 INSTANTIATE_TEST_SUITE_P(
     OfTheSwarm, PlantedBugs,
     ::testing::Values(
-        Plant{PlantedBug::kRetryTakesNewEpochs, "swarm", "in-sync replica", "none", 113},
+        Plant{PlantedBug::kRetryTakesNewEpochs, "swarm", "in-sync replica", "none", 207},
         Plant{PlantedBug::kReplacedBrokerGoesOn, "swarm", "two processes lead", "none"},
         Plant{PlantedBug::kDamagedReplicaOutwaits, "swarm", "offset", "none", 683},
         Plant{PlantedBug::kClaimNeverUpheld, "swarm", "kept-", "none", 12},
