@@ -31,6 +31,8 @@ def check_locks(cluster):
     same(bob.fetch(12, strict=True), [(10, 21, 1)])
     same(batches_in(bob.entries[0]["records"]), [10, 20])
     same(bob.acknowledge([(9, 10, ACCEPT)]), INVALID_RECORD_STATE)
+    # franz-go would go to broker 0, the field's default, and get no record again.
+    same(bob.entries[0]["current_leader"]["leader_id"], -1)
     same(bob.acknowledge([(10, 10, ACCEPT)], epoch=7), INVALID_SESSION_EPOCH)
     same(ann.fetch(acks=[(0, 3, ACCEPT), (4, 5, RELEASE), (6, 9, REJECT)]),
          [(4, 5, 2), (22, 29, 1)])

@@ -3,7 +3,7 @@
 import contextlib
 
 from accounts import ORDERED, Accounts
-from harness import Cluster, expect, guards, thorough
+from harness import Cluster, expect, guards
 from workers import COMMANDS, SETTINGS, Worker, set_group, wait_until_finished
 
 from balancers import Balanced, Edge, add_listener  # isort: skip
@@ -115,12 +115,12 @@ def test_balances_are_exact_behind_one_address(folder):
     behind_one_address(folder, "real")
 
 
-@thorough
+@guards("queue")
 def test_balances_are_exact_in_the_single_view(folder):
     behind_one_address(folder, "single")
 
 
-@thorough
+@guards("queue")
 def test_balances_are_exact_through_an_edge(folder):
     with Cluster(folder, 3, PATIENT, start=False) as cluster:
         servers = add_listener(cluster, "EDGES",
@@ -131,7 +131,7 @@ def test_balances_are_exact_through_an_edge(folder):
             lose_a_leader_and_workers(folder, cluster, edge.bootstrap)
 
 
-@thorough
+@guards("queue")
 def test_balances_are_exact_after_many_kills_of_a_sole_node(folder):
     with (Cluster(folder, 1, PATIENT) as cluster,
           Tellers(folder, cluster, cluster.bootstrap) as tellers):

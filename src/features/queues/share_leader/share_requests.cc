@@ -127,14 +127,15 @@ auto& add_entry(Response& response, const metadata::Image& image, LeaderHints& h
   }
   auto& entry = response.responses.back().partitions.emplace_back();
   entry.partition_index = item.id.partition;
-  if (item.fetch_problem.error == ErrorCode::kNotLeaderOrFollower ||
-      item.acknowledge_problem.error == ErrorCode::kNotLeaderOrFollower) {
-    const metadata::Partition* partition = image.partition(item.id);
-    entry.current_leader.leader_id = partition == nullptr ? base::kNoBroker : partition->leader;
-    entry.current_leader.leader_epoch =
-        partition == nullptr ? base::kNoLeaderEpoch : partition->leader_epoch;
-    hints.add(entry.current_leader.leader_id);
-  }
+  if (!item.fetch_problem && !item.acknowledge_problem) return entry;
+  // The field's default names broker 0. franz-go follows it after any error, and stays there.
+  const bool moved = item.fetch_problem.error == ErrorCode::kNotLeaderOrFollower ||
+                     item.acknowledge_problem.error == ErrorCode::kNotLeaderOrFollower;
+  const metadata::Partition* partition = moved ? image.partition(item.id) : nullptr;
+  entry.current_leader.leader_id = partition == nullptr ? base::kNoBroker : partition->leader;
+  entry.current_leader.leader_epoch =
+      partition == nullptr ? base::kNoLeaderEpoch : partition->leader_epoch;
+  hints.add(entry.current_leader.leader_id);
   return entry;
 }
 
