@@ -10,6 +10,7 @@
 #include "backup/backup_file.h"
 #include "backup/job.h"
 #include "base/result.h"
+#include "config/protection.h"
 #include "tier/names.h"
 #include "wire/tier_restore_note.h"
 
@@ -37,6 +38,7 @@ class Removal {
     std::string prefix;
     std::string subject = "metadata";
     std::string user = {};  // the cluster for which it stays
+    bool is_protected = false;
     std::size_t objects = 0;
     std::uint64_t bytes = 0;
     bool has_records = false;
@@ -54,6 +56,7 @@ class Removal {
   rt::Task<Outcome<void>> walk(Folder* folder, bool deletes);
   rt::Task<> delete_nth(std::size_t index);
   rt::Task<Outcome<void>> find_restores(std::string cluster_id);
+  rt::Task<Outcome<void>> find_protection();
   rt::Task<Outcome<void>> add_topic(base::TopicId id, bool is_heir);
   rt::Task<Outcome<void>> plan();
   void refuse_if_young(const Folder& folder);
@@ -65,6 +68,7 @@ class Removal {
   std::vector<base::TopicName> unmatched_;        // of the request
   std::string own_backups_;                       // how their keys begin
   std::map<std::string, std::string> restorers_;  // by the folder of a topic
+  std::map<base::TopicId, base::Milliseconds64> protected_ages_;
   std::vector<Folder> folders_;
   bool is_whole_ = true;  // no topic of another cluster stays
   bool refused_ = false;
@@ -126,6 +130,21 @@ rt::Task<Outcome<void>> Removal::find_restores(std::string cluster_id) {
   co_return Outcome<void>();
 }
 
+// A cluster that seems to have ended may only be stopped, and its duty to keep records outlasts it.
+rt::Task<Outcome<void>> Removal::find_protection() {
+  BackupFolder backups = job_->backup_folder(owner_);
+  CO_TRY(co_await backups.list());
+  for (const auto& [life, numbers] : backups.lives()) {
+    const NewestBackup newest = CO_TRY(co_await backups.newest(life));
+    if (!newest.backup) continue;
+    for (const wire::TierBackup::Topic& topic : newest.backup->topics) {
+      protected_ages_[topic.topic_id] =
+          config::protection_of(values_of(topic.settings)).protected_age();
+    }
+  }
+  co_return Outcome<void>();
+}
+
 // `is_heir`: the folder's cluster has restored topics, whose objects may lie elsewhere.
 rt::Task<Outcome<void>> Removal::add_topic(base::TopicId id, bool is_heir) {
   Folder folder{.prefix = tier::topic_prefix(from_, id)};
@@ -152,6 +171,8 @@ rt::Task<Outcome<void>> Removal::add_topic(base::TopicId id, bool is_heir) {
     co_return Outcome<void>();
   // Without records it is still needed as a link in a chain of take-overs.
   if (!folder.has_records && !is_heir) folder.user.clear();
+  const base::Milliseconds64 age = protected_ages_[id];
+  folder.is_protected = folder.has_records && age.count() > 0 && is_younger(folder.newest, age);
   folder.subject = "topic " + name.value();
   folders_.push_back(std::move(folder));
   co_return Outcome<void>();
@@ -170,6 +191,7 @@ rt::Task<Outcome<void>> Removal::plan() {
   const objects::Page clusters = CO_TRY(co_await job_->list(""));
   for (const std::string& folder : clusters.folders)
     CO_TRY(co_await find_restores(folder_name(folder)));
+  CO_TRY(co_await find_protection());
   Folder rescued{.prefix = tier::cluster_prefix(tier::rescue_folder(from_))};
   CO_TRY(co_await walk(&rescued, false));
   if (rescued.has_records) {
@@ -201,7 +223,7 @@ rt::Task<Outcome<void>> Removal::plan() {
   // An heir with the same id goes with the folder, unless something keeps that.
   is_whole_ =
       job_->request().topics.empty() && std::ranges::all_of(folders_, [this](const Folder& one) {
-        return one.user.empty() || (one.user == from_ && !is_own());
+        return !one.is_protected && (one.user.empty() || (one.user == from_ && !is_own()));
       });
   if (is_whole_) folders_.insert(folders_.end(), metadata.begin(), metadata.end());
   co_return Outcome<void>();
@@ -222,10 +244,13 @@ rt::Task<Outcome<void>> Removal::run() {
   own_backups_ = backup_folder.keys_of(CO_TRY(co_await own_backup(node, &backup_folder)).life);
   CO_TRY(co_await plan());
   std::erase_if(folders_, [this](const Folder& one) {
-    if (is_whole_ || one.user.empty()) return one.objects == 0;
+    if (is_whole_ || (one.user.empty() && !one.is_protected)) return one.objects == 0;
     job_->remark(word::kNote, one.subject,
-                 one.prefix + " stays, and the metadata with it: cluster " + one.user +
-                     " has taken it over, or is restoring it");
+                 one.prefix + " stays, and the metadata with it: " +
+                     (one.user.empty()
+                          ? "its cluster has protected it with a hold or a minimum. If the records "
+                            "may go, delete that folder with the store's own tools"
+                          : "cluster " + one.user + " has taken it over, or is restoring it"));
     return true;
   });
   for (const Folder& folder : folders_) refuse_if_young(folder);
