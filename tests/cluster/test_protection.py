@@ -1,12 +1,13 @@
 """Holds, a minimum and a lock against Kafka's tools, a topic operator, retention and compaction."""
 
+import concurrent.futures
 import json
 import sys
 import time
 
 from harness import ROOT, Cluster, expect
 from ports import free_ports
-from share_wire import FAST, REJECT, Member, Queue, batch, port_of
+from share_wire import FAST, REJECT, Member, Queue, ask, batch, port_of
 
 sys.path.append(str(ROOT / "tests" / "security"))
 
@@ -89,6 +90,34 @@ def test_a_hold_outlasts_settings_a_move_and_a_new_leader(folder):
                 "topic", "describe", t)[0]["configs"])
             cluster.wait(f"{topic} shrinks", lambda t=topic, r=rest: values(cluster, t) == r)
         cluster.run("topic", "delete", *shrinking)
+
+
+def test_a_leader_that_has_missed_the_hold_removes_nothing(folder):
+    """Only that leader looks at retention, so no other can expire a record before the hold."""
+    kept_seconds = 10
+    never = {"log.retention.check.interval.ms": DAY_MS, "log.initial.task.delay.ms": DAY_MS}
+    cluster = Cluster(folder, settings=never)
+    hung = cluster[1]
+    hung.settings |= EAGER | {"log.initial.task.delay.ms": 0}
+    with cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+        led = {}
+        for topic, kept in (("trimmed", -1), ("aged", kept_seconds * 1000)):
+            cluster.create_topic(topic, 3, "--config", f"retention.ms={kept}")
+            led[topic] = next(index for index in range(3) if cluster.leader(topic, index) is hung)
+            write(cluster, topic, "--partition", led[topic])
+        hung.pause()
+        for topic in led:
+            cluster.wait("another node leads", lambda t=topic: cluster.leader(t, led[t]) is not hung)
+            cluster.run("topic", "hold", topic, "case-1")
+        trim = pool.submit(ask, hung, "DeleteRecords", 2, name="trimmed",
+                           partition_index=led["trimmed"], offset=-1)
+        time.sleep(kept_seconds)
+        hung.resume()
+        expect(trim.result()["topics"][0]["partitions"][0]["error_code"] != 0, trim.result())
+        for topic, index in led.items():
+            cluster.wait_for_full_isr(topic)
+            first = hung.data / f"{topic}-{index}" / f"{0:020}.log"
+            expect(first.exists() and values(cluster, topic) == VALUES, f"{topic} has lost records")
 
 
 def test_kafkas_tools_and_a_topic_operator_remove_nothing(folder):

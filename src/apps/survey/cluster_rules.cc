@@ -208,8 +208,8 @@ void missing_quorum_leader(const CheckFacts& facts, Findings& found) {
     if (lost) {
       finding.what = reported.cause.empty() ? "the metadata quorum has no leader" : reported.cause;
       finding.why =
-          "No partition can get a new leader, and no topic can be created. The leaders and in-sync "
-          "replicas that brokers report may be out of date.";
+          "No partition can get a new leader, no topic can be created, and retention frees no "
+          "space. The leaders and in-sync replicas that brokers report may be out of date.";
       finding.fix = "start the controllers: more than half of them must run and reach each other";
     } else {
       finding.what = name + " cannot reach the active controller";

@@ -251,8 +251,7 @@ void LogState::remember_cursor(const ReadCursor& cursor) {
 
 bool LogState::awaits_settings() const {
   const auto& is_current = store->options.has_current_settings;
-  return !options->follows && is_current && !is_current(store->loop->now()) &&
-         !committer->space().full();
+  return !options->follows && is_current && !is_current(store->loop->now());
 }
 
 }  // namespace moldau::storage::internal
