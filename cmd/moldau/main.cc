@@ -84,6 +84,16 @@ bool takes_keys(const std::vector<const char*>& arguments) {
   return first == "get" || (first == "topic" && std::ranges::any_of(arguments, is_erase));
 }
 
+// CLI11 would take the key "-hQ3x" for -h, print the help, and exit with 0.
+void refuse_key_that_asks_for_help(const std::vector<const char*>& arguments) {
+  for (const std::string_view word : arguments) {
+    if (word == "--") return;
+    if (!word.starts_with("-h") || word == "-h") continue;
+    throw CLI::ValidationError(std::string(word) +
+                               " is no option. If it is a key, put -- before the first key");
+  }
+}
+
 // CLI11 takes "[a,b]" for the two values a and b, and "++" for the end of a command. But they may
 // be keys. So it gets such words with a zero byte behind them, which no argument can have. Scripts
 // may give lists to the other commands in that way.
@@ -96,6 +106,7 @@ void parse_as_written(CLI::App& app, const std::vector<const char*>& arguments) 
     marked = true;
   }
   if (marked) unmark_values(app);
+  if (takes_keys(arguments)) refuse_key_that_asks_for_help(arguments);
   app.name(arguments.front());
   app.parse(reversed);
 }

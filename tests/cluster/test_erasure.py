@@ -106,6 +106,10 @@ def keys_are_taken_as_written(cluster):
     erase(cluster, "words", *keys)
     left = table(cluster, "words")
     expect(left == dict.fromkeys(keys) | {key: f"of {key}" for key in others}, f"{left}")
+    put(cluster, "words", (0, "-hQ3x", "looks like --help"))
+    refused(cluster, "put -- before", "words", "17", "-hQ3x", "--execute", status=2)
+    cluster.run("topic", "erase", "words", "-b", cluster.bootstrap, "--execute", "--", "-hQ3x")
+    expect(table(cluster, "words") == left | {"-hQ3x": None}, table(cluster, "words"))
     said = cluster.run("topic", "erase", "words", "18", "--if-exists", "--execute").stdout
     expect("Not found: 1 key" in said and "Erased" not in said, said)
 

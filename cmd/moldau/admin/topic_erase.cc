@@ -221,7 +221,7 @@ void add_topic_erase(CLI::App& topic, Action& action) {
       "keys. Otherwise it names what remains. It can be repeated after any interruption.\n\n"
       "Examples:\n"
       "  moldau topic erase players player-17\n"
-      "  moldau topic erase players player-17 player-23 --execute --json");
+      "  moldau topic erase players --execute --json -- player-17 -key-with-a-dash");
 }
 
 }  // namespace moldau::cmd

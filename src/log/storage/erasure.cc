@@ -77,7 +77,8 @@ std::string erasure_delay(const internal::LogState& log, base::Offset upto) {
   }
   if (log.options->backup_cut_age.count() > 0 && log.producers != nullptr &&
       log.producers->commits_end() > base::Offset(0)) {
-    return "a tiered topic with transactions is compacted only after moldau.tier.sync.ms";
+    return "a tiered topic with transactions is compacted only after moldau.tier.sync.ms, which "
+           "--wait must outlast";
   }
   return "it waits for the broker's cleaner";
 }

@@ -66,17 +66,18 @@ ClientResult<void> check_known(const Order& order, const std::vector<Key>& keys)
 
 // The lag promises readers the history of all keys, so an erasure does not override it. Each run
 // compacts records that are new, so a repeated one would wait just as long.
-ClientResult<void> check_lag(const Order& order, base::Milliseconds64 lag) {
+ClientResult<void> check_lag(const Order& order, base::Milliseconds64 lag, bool is_mirror) {
   if (lag.count() <= 0 || lag < std::chrono::ceil<base::Milliseconds64>(order.wait)) return {};
   const std::int64_t needed = lag.count() / 1000 + kDefaultWait.count();
   return client::fail(
       wire::ErrorCode::kPolicyViolation,
       fmt::format(
           "{0} has min.compaction.lag.ms={1}, which outlasts --wait, so nothing was erased. "
-          "{2} `moldau config set topic {0} min.compaction.lag.ms=0`, and set it back after the "
-          "erasure. Then all other keys lose their older values too",
+          "{2} `moldau config set topic {0} min.compaction.lag.ms=0`{3}, and set it back once the "
+          "topic and its mirrors are erased. Then all other keys lose their older values too",
           order.topic.view(), lag.count(),
-          needed <= kWaitMax.count() ? fmt::format("Give --wait {}. Or run", needed) : "Run"));
+          needed <= kWaitMax.count() ? fmt::format("Give --wait {}. Or run", needed) : "Run",
+          is_mirror ? " at the source" : ""));
 }
 
 std::string why_unwritten(const base::TopicName& topic, const client::ClientError& error) {
@@ -94,7 +95,8 @@ std::string_view why_readable(const Receipt& receipt) {
     return "Another cluster has taken the topic over, and no link copies its tombstones. Erase it "
            "there and mirror the topic back (docs/operating/failover.md), or delete this topic";
   }
-  return receipt.read_only ? "Erase it at the source, and let the link copy the tombstone"
+  return receipt.read_only ? "Erase it at the source, and let the link copy the tombstone. If that "
+                             "is done, see `moldau link describe`"
                            : "It was written again: stop its producer, and repeat this";
 }
 
@@ -203,7 +205,8 @@ rt::Task<ClientResult<void>> Eraser::check_brokers() {
   brokers_ = first->brokers;
   const erasure::Survey all = co_await survey();
   const auto refusal = std::ranges::find(all.failures, true, &Remaining::lasting);
-  if (refusal == all.failures.end()) co_return check_lag(order_, min_compaction_lag_);
+  if (refusal == all.failures.end())
+    co_return check_lag(order_, min_compaction_lag_, receipt_.read_only);
   co_return client::fail(wire::ErrorCode::kPolicyViolation, refusal->reason);
 }
 

@@ -109,9 +109,7 @@ std::string erasure_ban(const metadata::Image& image, const base::TopicName& top
     return "the cluster writes " + topic.value() + " itself, so no key of it can be erased";
   }
   if (protection.is_held()) {
-    std::string holds;
-    for (const std::string& hold : protection.holds) holds += (holds.empty() ? "" : ", ") + hold;
-    return topic.value() + " is on hold (" + holds +
+    return topic.value() + " is on hold (" + config::holds_text(protection.holds, ", ") +
            "). No key can be erased until each hold is released with `moldau topic hold`";
   }
   if (protection.minimum.count() > 0) {
