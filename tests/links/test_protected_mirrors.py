@@ -67,8 +67,7 @@ def test_a_mirror_is_released_after_its_source_and_says_what_it_lacks(folder):
         eu.write("bets", ["old"], "-T", "-2d")
         us.link_from(eu, "bets|again")
         us.wait_for_no_lag("eu", "bets", "again")
-        us.refuses("link alter eu --own-settings message.timestamp.type",
-                   "topic", "lock", "bets", "--for", "1d")
+        us.refuses("set that at the source", "topic", "lock", "bets", "--for", "1d")
         configure(eu, "bets", "retention.ms=-1")
         for topic in ("bets", "again"):
             eu.run("topic", "hold", topic, "case-1", "--release")

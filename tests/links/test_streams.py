@@ -90,7 +90,6 @@ def test_streams_counts_right_with_its_defaults(folder):
                   flush=True)
 
 
-@thorough
 def test_streams_purges_no_held_topic_and_goes_on(folder):
     def eager(region):
         path = properties_of(region)

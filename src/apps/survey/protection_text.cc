@@ -17,9 +17,8 @@ config::Protection protection_in(
 std::string protection_text(const config::Protection& protection, base::Timestamp now) {
   std::string text;
   const auto add = [&text](const std::string& part) { text += (text.empty() ? "" : "; ") + part; };
-  std::string holds;
-  for (const std::string& name : protection.holds) holds += (holds.empty() ? "" : ", ") + name;
-  if (protection.is_held()) add("held by " + holds + " until released");
+  if (protection.is_held())
+    add("held by " + config::holds_text(protection.holds, ", ") + " until released");
   if (protection.minimum.count() == 0) add("no deletion and no trim");
   if (protection.minimum.count() > 0) {
     const std::string ms = std::to_string(protection.minimum.count());

@@ -277,12 +277,11 @@ void endless_topics(const CheckFacts& facts, Findings& found) {
 
 // After how many milliseconds the topic deletes a record for its age, if it does.
 std::optional<std::int64_t> time_kept(const CheckFacts& facts, const std::string& topic) {
-  const std::int64_t retention = number_of_topic(facts, topic, "retention.ms").value_or(-1);
-  if (retention < 0 || !text_of_topic(facts, topic, "cleanup.policy").contains("delete") ||
-      !text_of_topic(facts, topic, "moldau.retention.holds").empty()) {
-    return std::nullopt;
-  }
-  return std::max(retention, number_of_topic(facts, topic, "moldau.retention.min.ms").value_or(-1));
+  if (!text_of_topic(facts, topic, "cleanup.policy").contains("delete")) return std::nullopt;
+  const std::int64_t kept =
+      config::protection_of(facts.topics.at(topic))
+          .retention_ms(number_of_topic(facts, topic, "retention.ms").value_or(-1));
+  return kept < 0 ? std::nullopt : std::optional(kept);
 }
 
 void delays_beyond_retention(const CheckFacts& facts, Findings& found) {

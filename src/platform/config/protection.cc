@@ -26,4 +26,10 @@ Protection protection_of(const Values& topic) {
   return protection;
 }
 
+std::string holds_text(const std::vector<std::string>& holds, std::string_view separator) {
+  std::string text;
+  for (const std::string& name : holds) text.append(text.empty() ? "" : separator).append(name);
+  return text;
+}
+
 }  // namespace moldau::config

@@ -3,6 +3,7 @@
 // loop.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -40,6 +41,13 @@ struct Protection {
     if (is_held()) return base::Milliseconds64::max();
     return minimum.count() < 0 ? base::Milliseconds64(0) : minimum;
   }
+  // What is in force of a topic's retention.ms and of its retention.bytes. -1 deletes nothing.
+  [[nodiscard]] std::int64_t retention_ms(std::int64_t stored) const {
+    return is_held() || stored < 0 ? -1 : std::max(stored, minimum.count());
+  }
+  [[nodiscard]] std::int64_t retention_bytes(std::int64_t stored) const {
+    return protected_age().count() == 0 ? stored : -1;
+  }
 
   friend bool operator==(const Protection&, const Protection&) = default;
 };
@@ -47,5 +55,9 @@ struct Protection {
 // Reads the protection from the settings that are set on a topic. A minimum or a lock that cannot
 // be read counts as endless.
 [[nodiscard]] Protection protection_of(const Values& topic);
+
+// By default the value of moldau.retention.holds.
+[[nodiscard]] std::string holds_text(const std::vector<std::string>& holds,
+                                     std::string_view separator = ",");
 
 }  // namespace moldau::config

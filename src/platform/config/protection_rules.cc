@@ -25,13 +25,14 @@ void pin_local_limits(TopicConfig& topic) {
   topic.local_retention_bytes = local_bytes_of(topic);
 }
 
-void lift_size_limit(TopicConfig& topic) { topic.retention_bytes = -1; }
+void lift_size_limit(TopicConfig& topic) {
+  topic.retention_bytes = topic.protection.retention_bytes(topic.retention_bytes);
+}
 
 void raise_retention(TopicConfig& topic) {
   if (base::planted(base::PlantedBug::kHeldRecordsExpire)) return;
-  if (topic.protection.is_held()) topic.retention_time = base::Milliseconds64(-1);
-  if (topic.retention_time.count() < 0) return;
-  topic.retention_time = std::max(topic.retention_time, topic.protection.minimum);
+  topic.retention_time =
+      base::Milliseconds64(topic.protection.retention_ms(topic.retention_time.count()));
 }
 
 // A lower maximum would roll segments that compaction may not touch yet.
@@ -42,12 +43,6 @@ void raise_compaction_lags(TopicConfig& topic) {
 }
 
 // --- The rules
-
-std::string holds_text(const std::vector<std::string>& holds) {
-  std::string text;
-  for (const std::string& name : holds) text += (text.empty() ? "" : ",") + name;
-  return text;
-}
 
 std::string minimum_text(const Protection& protection) {
   return std::string(kMinRetentionKey) + "=" + std::to_string(protection.minimum.count());
@@ -171,10 +166,8 @@ ProtectionRefusal lock_has_true_times(const ProtectedRequest& request) {
     return std::nullopt;
   }
   const std::string of_mirror =
-      " This topic is a mirror, whose link would take that setting back. So first add its name to "
-      "the link's own settings: `moldau link alter " +
-      std::string(text_at(request.after, kLinkNameKey)) + " --own-settings " +
-      std::string(kTimestampTypeKey) + "`.";
+      " This topic is a mirror, whose records keep their timestamps. So set that at the source; "
+      "the link copies it.";
   return "A topic with " + std::string(kRetentionLockKey) + " needs its own " +
          std::string(kTimestampTypeKey) + "=LogAppendTime, or its own " +
          std::string(kBackdatingKey) + " of at most " +

@@ -1,1 +1,1 @@
-add_module(schema_client DEPS base rt wire record security serde client TEST_DEPS sim_runtime)
+add_module(schema_client DEPS base config rt wire record security serde client TEST_DEPS sim_runtime)

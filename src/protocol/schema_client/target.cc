@@ -8,6 +8,7 @@
 #include "base/number_text.h"
 #include "base/result.h"
 #include "client/settings_admin.h"
+#include "config/protection.h"
 #include "serde/framing.h"
 #include "wire/metadata_request.h"
 #include "wire/read_schemas_request.h"
@@ -82,11 +83,11 @@ rt::Task<> refresh_settings(client::Cluster* cluster, Target* target) {
   const auto settings =
       co_await admin.describe_one(client::ConfigResource::kTopic, target->topic.value());
   if (!settings) co_return;
-  const auto text = [&settings](std::string_view name) {
-    const auto found = std::ranges::find_if(settings->configs,
-                                            [name](const auto& one) { return one.name == name; });
-    return found != settings->configs.end() ? found->value.value_or("") : std::string();
-  };
+  config::Values values;
+  for (const auto& entry : settings->configs) {
+    if (entry.value) values.emplace(entry.name, *entry.value);
+  }
+  const auto text = [&values](std::string_view name) { return config::text_at(values, name); };
   const auto read = [&text]<class Number>(std::string_view name, Number& number) {
     number = base::leading_integer<Number>(text(name)).value_or(number);
   };
@@ -99,14 +100,12 @@ rt::Task<> refresh_settings(client::Cluster* cluster, Target* target) {
   read("retention.bytes", target->retention_bytes);
   read("message.timestamp.before.max.ms", target->timestamp_before_max_ms);
   read("message.timestamp.after.max.ms", target->timestamp_after_max_ms);
-  const std::string policy = text("cleanup.policy");
+  const std::string_view policy = text("cleanup.policy");
   target->compacted = policy.contains("compact");
-  if (!policy.contains("delete") || !text("moldau.retention.holds").empty())
-    target->retention_ms = target->retention_bytes = -1;
-  std::int64_t minimum_ms = -1;
-  read("moldau.retention.min.ms", minimum_ms);
-  if (minimum_ms > 0) target->retention_bytes = -1;
-  if (target->retention_ms >= 0) target->retention_ms = std::max(target->retention_ms, minimum_ms);
+  if (!policy.contains("delete")) target->retention_ms = target->retention_bytes = -1;
+  const config::Protection protection = config::protection_of(values);
+  target->retention_ms = protection.retention_ms(target->retention_ms);
+  target->retention_bytes = protection.retention_bytes(target->retention_bytes);
   target->log_append_time = text("message.timestamp.type") == "LogAppendTime";
   target->demands_key_schema = demands("moldau.schema.key");
   target->demands_value_schema = demands("moldau.schema.value");

@@ -87,9 +87,8 @@ std::int64_t retention_by(const links::SourceTopic& topic, std::string_view key)
   if (!config::text_at(topic.settings, "cleanup.policy").contains("delete")) return -1;
   const std::int64_t limit = base::parse_integer(config::text_at(topic.settings, key)).value_or(-1);
   const config::Protection protection = config::protection_of(topic.settings);
-  const std::int64_t age = protection.protected_age().count();
-  if (limit < 0 || age == 0) return limit;
-  return protection.is_held() || key == "retention.bytes" ? -1 : std::max(limit, age);
+  return key == "retention.bytes" ? protection.retention_bytes(limit)
+                                  : protection.retention_ms(limit);
 }
 
 // What lies before a mirror that has the source's retention.bytes has expired at the source too.
