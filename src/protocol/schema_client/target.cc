@@ -8,6 +8,7 @@
 #include "base/number_text.h"
 #include "base/result.h"
 #include "client/settings_admin.h"
+#include "config/link_settings.h"
 #include "config/protection.h"
 #include "serde/framing.h"
 #include "wire/metadata_request.h"
