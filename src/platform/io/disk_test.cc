@@ -22,8 +22,10 @@
 
 #include "io/internal/descriptor.h"
 #include "io/internal/event_loop.h"
+#include "io/internal/file_calls.h"
 #include "io/internal/open_file.h"
 #include "io/internal/shared.h"
+#include "io/internal/sync_together.h"
 #include "io/internal/testing.h"
 #include "io/internal/transfer.h"
 #include "io/runtime.h"
@@ -738,6 +740,39 @@ TEST_P(DiskBackends, ACachedReadOfNothingIsBelievedAtTheEndOfTheFileOnly) {
       EXPECT_EQ(internal::try_read(operation, &read_nothing), position >= 100) << position;
     }
   });
+}
+
+TEST(RemoveFile, LeavesALargeFileWholeForItsOtherNamesAndItsReaders) {
+  constexpr std::uintmax_t kSize = std::uintmax_t{1} << 30;
+  const TemporaryFolder folder;
+  const auto large = [&](const std::string& name) {
+    std::string path = folder.path() + "/" + name;
+    std::ofstream(path).put('x');
+    std::filesystem::resize_file(path, kSize);
+    return path;
+  };
+  const std::string forked = folder.path() + "/fork";
+  std::filesystem::create_hard_link(large("linked"), forked);
+  const internal::Descriptor reader(::open(large("read").c_str(), O_RDONLY | O_CLOEXEC));
+  const std::string target = large("target");
+  std::filesystem::create_symlink(target, folder.path() + "/pointer");
+  // Such a descriptor cannot read, so it is no use of the file.
+  const internal::Descriptor witness(::open(large("unused").c_str(), O_PATH | O_CLOEXEC));
+  for (const char* name : {"/linked", "/read", "/pointer", "/unused"}) {
+    EXPECT_TRUE(internal::remove_file(folder.path() + name).has_value()) << name;
+    EXPECT_FALSE(std::filesystem::exists(folder.path() + name)) << name;
+  }
+  EXPECT_EQ(std::filesystem::file_size(forked), kSize);
+  EXPECT_EQ(std::filesystem::file_size(target), kSize);
+  struct stat info{};
+  ASSERT_EQ(::fstat(reader.get(), &info), 0);
+  EXPECT_EQ(info.st_size, kSize);
+  const internal::Descriptor probe(::open(target.c_str(), O_WRONLY | O_CLOEXEC));
+  // Other file systems free a file at once.
+  if (!internal::syncs_as_a_whole(probe.get()) || ::fcntl(probe.get(), F_SETLEASE, F_WRLCK) != 0)
+    return;
+  ASSERT_EQ(::fstat(witness.get(), &info), 0);
+  EXPECT_LT(info.st_size, kSize);
 }
 
 }  // namespace

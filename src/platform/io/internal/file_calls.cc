@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <csignal>
 #include <cstdio>
 #include <dirent.h>
 #include <fcntl.h>
@@ -25,6 +26,16 @@ namespace {
 std::unexpected<rt::IoError> last_error() {
   return std::unexpected(rt::io_error_from_errno(errno));
 }
+
+// Nobody else can read the file: no fork has a name for it, and no process a descriptor. Only then
+// does a local file system grant a lease for writing. A broken lease sends a harmless SIGURG.
+bool is_last_use(const Descriptor& file) {
+  struct stat info{};
+  return syncs_as_a_whole(file.get()) && ::fstat(file.get(), &info) == 0 && info.st_nlink == 0 &&
+         ::fcntl(file.get(), F_SETSIG, SIGURG) == 0 &&
+         ::fcntl(file.get(), F_SETLEASE, F_WRLCK) == 0;
+}
+
 rt::IoResult<void> outcome(int result) {
   if (result != 0) return last_error();
   return {};
@@ -184,7 +195,20 @@ rt::IoResult<void> link_file(const std::string& from, const std::string& to) {
   return outcome(::linkat(AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str(), AT_SYMLINK_FOLLOW));
 }
 
-rt::IoResult<void> remove_file(const std::string& path) { return outcome(::remove(path.c_str())); }
+// A large file shrinks in steps, because freeing it at once holds up all syncs of its disk.
+rt::IoResult<void> remove_file(const std::string& path) {
+  // No cut splits a cached folio: the kernel would zero its rest, which a socket may still hold.
+  static const off_t step = 4096 * ::sysconf(_SC_PAGESIZE);
+  struct stat info{};
+  const bool is_large =
+      ::lstat(path.c_str(), &info) == 0 && S_ISREG(info.st_mode) && info.st_size > step;
+  const Descriptor file(is_large ? ::open(path.c_str(), O_WRONLY | O_CLOEXEC | O_NONBLOCK) : -1);
+  TRY(outcome(::remove(path.c_str())));
+  if (!file.valid() || !is_last_use(file)) return {};
+  off_t size = info.st_size / step * step;
+  while (size > 0 && ::ftruncate(file.get(), size) == 0) size -= step;
+  return {};
+}
 
 rt::IoResult<void> remove_file_tree(const std::string& path) {
   std::error_code code;
