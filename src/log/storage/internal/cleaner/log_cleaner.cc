@@ -29,6 +29,8 @@ namespace {
 // The budget learns of deleted files when the node looks at its disk, at least every 5 seconds.
 constexpr base::Duration kFreedSpacePatience = std::chrono::seconds(6);
 constexpr base::Duration kFreedSpaceLookEvery = std::chrono::milliseconds(100);
+// After one piece of an erasure.
+constexpr base::Duration kRestMax = std::chrono::milliseconds(20);
 // Written bytes that are sent on their way to the disk, so that the sync at the end is short.
 constexpr std::uint64_t kWrittenBackBytes = std::uint64_t{1} << 20;
 // Positions in an index have 31 bits.
@@ -205,9 +207,17 @@ bool LogCleaner::gives_up() const {
          log_->store->cleaning.stop_requested();
 }
 
+// An erasure rewrites a whole topic at a time of somebody's choice, so it leaves the disk to the
+// writers for as long as it has used it.
 rt::Task<> LogCleaner::pace(std::size_t bytes) {
-  co_await internal::pace(*log_->store->loop, *share_.bytes_per_second, bytes,
+  rt::Loop& loop = *log_->store->loop;
+  const base::Instant paused = loop.now();
+  if (range_.hurried) rest_ += std::min(paused - resumed_, kRestMax);
+  if (rest_.count() > 0) co_await rt::sleep_for(loop, rest_);
+  rest_ -= loop.now() - paused;
+  co_await internal::pace(loop, *share_.bytes_per_second, bytes,
                           rt::StopToken(log_->store->cleaning), [this] { return gives_up(); });
+  resumed_ = loop.now();
 }
 
 // The new segment may become as large as the old ones, which stay for a while: appends must not be

@@ -73,6 +73,8 @@ class LogCleaner {
   CleanerShare share_;
   DirtyRange range_;
   base::Instant began_;
+  base::Instant resumed_ = began_;
+  base::Duration rest_{0};  // that is owed; below 0 after a late timer
   SegmentRef reading_;
   std::shared_ptr<Compaction> compaction_;
   std::uint64_t left_ = 0;  // bytes to read
