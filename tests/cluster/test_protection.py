@@ -107,7 +107,7 @@ def test_a_leader_that_has_missed_the_hold_removes_nothing(folder):
             write(cluster, topic, "--partition", led[topic])
         hung.pause()
         for topic in led:
-            cluster.wait("another node leads", lambda t=topic: cluster.leader(t, led[t]) is not hung)
+            cluster.wait("another leads", lambda t=topic: cluster.leader(t, led[t]) is not hung)
             cluster.run("topic", "hold", topic, "case-1")
         trim = pool.submit(ask, hung, "DeleteRecords", 2, name="trimmed",
                            partition_index=led["trimmed"], offset=-1)
