@@ -133,7 +133,7 @@ INSTANTIATE_TEST_SUITE_P(
     ::testing::Values(
         Plant{PlantedBug::kRetryTakesNewEpochs, "swarm", "in-sync replica", "none", 207},
         Plant{PlantedBug::kReplacedBrokerGoesOn, "swarm", "two processes lead", "none"},
-        Plant{PlantedBug::kDamagedReplicaOutwaits, "swarm", "offset", "none", 683},
+        Plant{PlantedBug::kDamagedReplicaOutwaits, "swarm", "offset", "none", 658},
         Plant{PlantedBug::kClaimNeverUpheld, "swarm", "kept-", "none", 12},
         Plant{PlantedBug::kFollowerExpiresByOwnClock, "swarm", "kept-", "none"},
         Plant{PlantedBug::kRestoredVoterCounts, "swarm", {}, "none", 12},
