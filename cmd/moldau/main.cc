@@ -106,9 +106,13 @@ void parse_as_written(CLI::App& app, const std::vector<const char*>& arguments) 
     marked = true;
   }
   if (marked) unmark_values(app);
-  if (takes_keys(arguments)) refuse_key_that_asks_for_help(arguments);
   app.name(arguments.front());
-  app.parse(reversed);
+  try {
+    app.parse(reversed);
+  } catch (const CLI::CallForHelp&) {
+    if (takes_keys(arguments)) refuse_key_that_asks_for_help(arguments);
+    throw;
+  }
 }
 
 // With their aliases.
