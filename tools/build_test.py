@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Tests tools/build.sh, cmake/ccache.sh and tools/setup.sh on a project of one file, and the
 download of the console's libraries from a local registry."""
 
@@ -16,11 +16,9 @@ import threading
 import unittest
 from unittest import mock
 
-sys.dont_write_bytecode = True
-ROOT = pathlib.Path(__file__).resolve().parents[1]
-sys.path.append(str(ROOT / "src/apps/web"))
+from src.apps.web import embed
 
-import embed
+ROOT = pathlib.Path(__file__).resolve().parents[1]
 
 PROJECT = """\
 cmake_minimum_required(VERSION 3.25)
@@ -41,7 +39,7 @@ class Build(unittest.TestCase):
     def setUp(self):
         self.work = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.root = self.work / "project"
-        for name in "tools/build.sh", "tools/setup.sh", "cmake/ccache.sh", "tests/tiers/build.sh":
+        for name in "tools/build.sh", "tools/setup.sh", "cmake/ccache.sh", "tests/runner/build.sh":
             (self.root / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(ROOT / name, self.root / name)
         (self.root / "CMakeLists.txt").write_text(PROJECT)
@@ -81,7 +79,7 @@ class Build(unittest.TestCase):
         self.assertTrue(self.build()[1] != before[1], "the object has the old value")
 
     def test_a_warning_fails_only_the_tests(self):
-        tier = "tests/tiers/build.sh release small"
+        tier = "tests/runner/build.sh release small"
         failure = "unused variable 'forgotten'.*\n0 passed, 1 failed\n$"
         (self.root / "small.cc").write_text("void idle() { int forgotten; }\n")
         before = self.build()

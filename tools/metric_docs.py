@@ -112,7 +112,7 @@ def main() -> int:
     script = "tests/commands/every_metric.py"
     with tempfile.TemporaryDirectory() as folder:
         metrics = metrics_in(subprocess.run([root / script, folder], stdout=subprocess.PIPE,
-                                            text=True, check=True).stdout)
+                                            cwd=root, text=True, check=True).stdout)
     if unseen := set(names_in_the_code(root)) - metrics.keys():
         sys.exit(f"no node of {script} reports {', '.join(sorted(unseen))}")
     lines = [*alert_lines((root / ALERTS).read_text(encoding="utf-8")), *metric_lines(metrics), "",

@@ -3,16 +3,12 @@
 import collections
 import contextlib
 import subprocess
-import sys
 import threading
 import time
 
-from harness import ROOT, expect
-import ports
-
-sys.path.append(str(ROOT / "tests/security"))
-
-from authority import TlsCluster
+from tests.lib import ports
+from tests.lib.authority import TlsCluster
+from tests.lib.harness import expect
 
 # A JVM on a busy machine takes minutes to start.
 WAIT_SECONDS = 600

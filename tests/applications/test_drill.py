@@ -1,13 +1,8 @@
 """The drill of tests/links, with Flink beside its other applications."""
 
-import sys
-
-from harness import ROOT, thorough
-
-sys.path.append(str(ROOT / "tests/links"))
-
-from drill import run_drill
-from shop import Shop
+from tests.lib.harness import ROOT, thorough
+from tests.links.drill import run_drill
+from tests.links.shop import Shop
 
 
 class ShopWithFlink(Shop):

@@ -4,8 +4,8 @@ import collections
 import re
 import shutil
 
-from harness import MOLDAU, ROOT, expect, thorough
-from stage import WAIT_SECONDS, Stage, audit
+from tests.applications.stage import WAIT_SECONDS, Stage, audit
+from tests.lib.harness import MOLDAU, ROOT, expect, thorough
 
 FLINK = ROOT / "tests/applications/flink.sh"
 FREEZE = "freeze 0"

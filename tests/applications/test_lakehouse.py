@@ -4,9 +4,9 @@ import json
 import shutil
 import subprocess
 
-from harness import ROOT, expect, thorough
-import ports
-from stage import WAIT_SECONDS, Stage, audit
+from tests.applications.stage import WAIT_SECONDS, Stage, audit
+from tests.lib import ports
+from tests.lib.harness import ROOT, expect, thorough
 
 EXAMPLE = ROOT / "examples/lakehouse"
 PIPELINE = EXAMPLE / "pipeline"

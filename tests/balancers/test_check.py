@@ -3,9 +3,9 @@
 import contextlib
 import json
 
-from balancers import PROXIED, Haproxy, add_listener, moldau
-from harness import Cluster, expect
-import ports
+from tests.lib import ports
+from tests.lib.balancers import PROXIED, Haproxy, add_listener, moldau
+from tests.lib.harness import Cluster, expect
 
 RULES = {"advertised-unreachable", "advertised-other-broker", "balancer-before-direct",
          "proxy-header-missing", "closed-at-once", "two-clusters"}

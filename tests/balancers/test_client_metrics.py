@@ -4,14 +4,10 @@ import contextlib
 import gzip
 import json
 import subprocess
-import sys
 
-from balancers import ROOT, Balanced, Edge, Process, add_listener
-from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, kafka_tool, thorough
-
-sys.path.append(str(ROOT / "tests/kafka/refusals"))
-
-from messages import Connection
+from tests.lib.balancers import ROOT, Balanced, Edge, Process, add_listener
+from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, kafka_tool, thorough
+from tests.lib.messages import Connection
 
 TOPIC = "client-metrics"
 COLLECTING = {"moldau.client.metrics.topic": TOPIC}

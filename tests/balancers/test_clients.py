@@ -3,15 +3,11 @@
 import concurrent.futures
 import os
 import subprocess
-import sys
 
-from balancers import ROOT, Balanced, stream_through
-from harness import expect, guards, thorough
-import matrix
-
-sys.path.insert(0, str(ROOT / "tests" / "suites"))
-
-import judge  # noqa: E402
+from tests.clients import matrix
+from tests.lib.balancers import ROOT, Balanced, stream_through
+from tests.lib.harness import expect, guards, thorough
+from tests.suites import judge
 
 # One that gets the real view of the cluster, and one that gets the single view.
 QUICK_CLIENTS = ("franz-go", "kcat")

@@ -7,11 +7,12 @@ import struct
 import subprocess
 import time
 
-from balancers import (ROOT, Edge, add_listener, make_certificates, moldau, scram_client, stores,
-                       stream_through, wait_until, write_properties)
-from harness import WAIT_SECONDS_MAX, Cluster, expect, guards
-import ports
-import segments
+from tests.lib import ports, segments
+from tests.lib.balancers import (
+    ROOT, Edge, add_listener, make_certificates, moldau, scram_client, stores, stream_through,
+    wait_until, write_properties,
+)
+from tests.lib.harness import WAIT_SECONDS_MAX, Cluster, expect, guards
 
 OPEN_TO_EDGES = {"moldau.edge.principals": "User:ANONYMOUS"}
 RECEIVED = "moldau_edge_link_received_bytes_total"

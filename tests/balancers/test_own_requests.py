@@ -3,8 +3,8 @@
 import socket
 import struct
 
-from balancers import Edge, add_listener, moldau
-from harness import Cluster, expect
+from tests.lib.balancers import Edge, add_listener, moldau
+from tests.lib.harness import Cluster, expect
 
 
 def advertised_keys(port):

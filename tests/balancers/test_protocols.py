@@ -1,10 +1,9 @@
 """Transactions and the consumer protocol through HAProxy: the tests of tests/cluster, with clients
 that know only the balancer's address."""
 
-from balancers import Balanced
-from harness import guards, thorough
-import test_consumer_protocol
-import test_transactions
+from tests.cluster import test_consumer_protocol, test_transactions
+from tests.lib.balancers import Balanced
+from tests.lib.harness import guards, thorough
 
 
 class BehindBalancer:

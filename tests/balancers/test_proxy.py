@@ -6,9 +6,11 @@ import socket
 import struct
 import subprocess
 
-from balancers import BALANCER_HOST, PROXIED, Balanced, Haproxy, add_listener, moldau, wait_until
-from harness import MOLDAU, Cluster, expect, guards
-import ports
+from tests.lib import ports
+from tests.lib.balancers import (
+    BALANCER_HOST, PROXIED, Balanced, Haproxy, add_listener, moldau, wait_until,
+)
+from tests.lib.harness import MOLDAU, Cluster, expect, guards
 
 API_VERSIONS = struct.pack(">ihhih", 10, 18, 0, 7, -1)
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"

@@ -8,9 +8,9 @@ import select
 import shutil
 import socket
 
-from balancers import ROOT, Process, add_listener, moldau, stream_through
-from harness import Cluster, expect, guards, thorough
-import ports
+from tests.lib import ports
+from tests.lib.balancers import ROOT, Process, add_listener, moldau, stream_through
+from tests.lib.harness import Cluster, expect, guards, thorough
 
 MANUAL = ROOT / "docs" / "operating" / "one-address.md"
 

@@ -2,14 +2,10 @@
 tests/operators runs the programs themselves."""
 
 import contextlib
-import sys
 
-from balancers import ROOT, Edge, add_listener
-from harness import Cluster, expect
-
-sys.path.append(str(ROOT / "tests" / "kafka" / "refusals"))
-
-from messages import Connection
+from tests.lib.balancers import Edge, add_listener
+from tests.lib.harness import Cluster, expect
+from tests.lib.messages import Connection
 
 VIRTUAL = 1_000_000_000
 # Until 1.47, sarama tells the version of the program.

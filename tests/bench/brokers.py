@@ -11,15 +11,12 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import time
 
-import machine
-import wire
+from tests.bench import machine, wire
+from tests.lib import ports
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests"))
-import ports  # noqa: E402
 
 READY_SECONDS_MAX = 180
 STOP_SECONDS_MAX = 60

@@ -67,4 +67,5 @@ def all_rows():
     files = sorted(pathlib.Path(__file__).resolve().parent.glob("rows_*.py"))
     # Writes warm the brokers for the others, and a failover starts one anew.
     files.sort(key=lambda file: {"rows_writes": -1, "rows_failover": 1}.get(file.stem, 0))
-    return [row for file in files for row in importlib.import_module(file.stem).ROWS]
+    return [row for file in files
+            for row in importlib.import_module(f"tests.bench.{file.stem}").ROWS]

@@ -3,7 +3,7 @@
 import functools
 import subprocess
 
-import brokers
+from tests.bench import brokers
 
 
 @functools.cache

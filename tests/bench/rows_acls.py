@@ -2,7 +2,7 @@
 
 import types
 
-from feature_row import FeatureRow, Target
+from tests.bench.feature_row import FeatureRow, Target
 
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 SECONDS, TURNS = 3, 2

@@ -3,7 +3,7 @@
 import time
 import types
 
-from feature_row import FeatureRow, Target, keep_little
+from tests.bench.feature_row import FeatureRow, Target, keep_little
 
 IDLE_TOPICS = 20  # one request may create at most 10,000 partitions
 IDLE_SECONDS = 20

@@ -2,21 +2,14 @@
 
 import concurrent.futures
 import contextlib
-import pathlib
 import statistics
-import sys
 import time
 
-import brokers
-from delay_relay import DelayRelay
-from feature_row import FeatureRow, Load, Target
-import rows_writes
-
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "balancers"))
-
-import balancers  # noqa: E402
-from harness import Failure  # noqa: E402
-import ports  # noqa: E402
+from tests.bench import brokers, rows_writes
+from tests.bench.delay_relay import DelayRelay
+from tests.bench.feature_row import FeatureRow, Load, Target
+from tests.lib import balancers, ports
+from tests.lib.harness import Failure
 
 SECONDS = 4
 ROUND_TRIP_SECONDS = 0.150

@@ -4,9 +4,8 @@ import functools
 import json
 import signal
 
-from feature_row import FeatureRow, Load
-import table
-import three_nodes
+from tests.bench import table, three_nodes
+from tests.bench.feature_row import FeatureRow, Load
 
 
 def measure(number, bench, row):

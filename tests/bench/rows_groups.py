@@ -7,7 +7,7 @@ import statistics
 import subprocess
 import time
 
-from feature_row import FeatureRow, Target
+from tests.bench.feature_row import FeatureRow, Target
 
 MEMBERS, PARTITIONS = 500, 5000
 JOINS = 3

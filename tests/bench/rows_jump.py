@@ -10,9 +10,8 @@ import os
 import select
 import time
 
-from feature_row import FeatureRow, Load, Target
-import machine
-import wire
+from tests.bench import machine, wire
+from tests.bench.feature_row import FeatureRow, Load, Target
 
 TOPIC = Load("jump", partitions=96)
 # A connection has one request served at a time, so with few the loops would wait for each other.

@@ -10,8 +10,8 @@ import signal
 import subprocess
 import time
 
-import brokers
-from feature_row import FeatureRow, Load, Target, keep_little
+from tests.bench import brokers
+from tests.bench.feature_row import FeatureRow, Load, Target, keep_little
 
 SECONDS, RATE = 8, 5000
 BACKLOG_RECORDS, SHORT_RUN_DIVISOR = 600_000, 3

@@ -6,9 +6,8 @@ import socket
 import struct
 import time
 
-from feature_row import FeatureRow, Target
-
-import wire
+from tests.bench import wire
+from tests.bench.feature_row import FeatureRow, Target
 
 LOOK_UP_KEYS = 32100
 KEYS, PARTITIONS, SECONDS = 10_000_000, 4, 5

@@ -8,9 +8,8 @@ import dataclasses
 import functools
 import time
 
-from feature_row import FeatureRow, Load
-import machine
-import rows_writes
+from tests.bench import machine, rows_writes
+from tests.bench.feature_row import FeatureRow, Load
 
 TOPIC = Load("loops", "latency", 1024, 96, {"-keyed": True})
 REST_SECONDS = 3

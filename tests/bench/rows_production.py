@@ -4,10 +4,8 @@ import dataclasses
 import functools
 import math
 
-from feature_row import FeatureRow, Load, Target
-import rows_reads
-import rows_writes
-import table
+from tests.bench import rows_reads, rows_writes, table
+from tests.bench.feature_row import FeatureRow, Load, Target
 
 BACKLOG_RECORDS = 1_000_000
 P99_MS_MAX = 200

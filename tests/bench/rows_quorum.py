@@ -10,10 +10,8 @@ import struct
 import threading
 import time
 
-from feature_row import FeatureRow, Load, Target
-import rows_cluster
-import simulated_brokers
-import wire
+from tests.bench import rows_cluster, simulated_brokers, wire
+from tests.bench.feature_row import FeatureRow, Load, Target
 
 DESCRIBE_QUORUM = wire.frame(55, 0, b"\0\2" + simulated_brokers.compact("__cluster_metadata") +
                              b"\2" + struct.pack(">i3x", 0))

@@ -8,9 +8,8 @@ import os
 import signal
 import subprocess
 
-import bare_disk
-from feature_row import FeatureRow, Load, Target
-import rows_writes
+from tests.bench import bare_disk, rows_writes
+from tests.bench.feature_row import FeatureRow, Load, Target
 
 PARTITIONS, RECORD_BYTES = 16, 1024
 RECORDS = 2_000_000

@@ -9,8 +9,8 @@ import signal
 import subprocess
 import time
 
-from feature_row import FeatureRow, Target, keep_little
-import machine
+from tests.bench import machine
+from tests.bench.feature_row import FeatureRow, Target, keep_little
 
 EXAMPLES = pathlib.Path(__file__).resolve().parents[2] / "examples"
 SCAN_RATE, JOIN_RATE, JOIN_MEMORY = "MB/s", "records/s", "most memory of the join, MB"

@@ -12,9 +12,9 @@ import subprocess
 import time
 import types
 
-from feature_row import FeatureRow, Target, keep_little
-import machine
-import ports
+from tests.bench import machine
+from tests.bench.feature_row import FeatureRow, Target, keep_little
+from tests.lib import ports
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 TOPIC = types.SimpleNamespace(key="syslog", partitions=6)

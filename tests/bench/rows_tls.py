@@ -8,8 +8,8 @@ import subprocess
 import time
 import types
 
-from feature_row import FeatureRow, Target
-import ports
+from tests.bench.feature_row import FeatureRow, Target
+from tests.lib import ports
 
 SECONDS, SHAKERS = 4, 4
 PRODUCED, CONSUMED = "produce: broker CPU, us a record", "consume: broker CPU, us a record"

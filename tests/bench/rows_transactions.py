@@ -1,6 +1,6 @@
 """Transactions of 10 records on 3 partitions with three replicas, from 1 to 32 producers."""
 
-from feature_row import FeatureRow, Load, Target
+from tests.bench.feature_row import FeatureRow, Load, Target
 
 RECORDS, SECONDS = 10, 5
 PRODUCERS = 32, 16, 1

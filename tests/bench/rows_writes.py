@@ -3,10 +3,8 @@
 import functools
 import operator
 
-import bare_disk
-from feature_row import FeatureRow, Load, Target
-import machine
-import table
+from tests.bench import bare_disk, machine, table
+from tests.bench.feature_row import FeatureRow, Load, Target
 
 SECONDS = 12
 DISK_SECONDS = 3

@@ -6,8 +6,7 @@ import struct
 import threading
 import time
 
-import brokers
-import wire
+from tests.bench import brokers, wire
 
 CREATE_TOPICS, REGISTRATION, HEARTBEAT = 19, 62, 63
 TOPIC_ALREADY_EXISTS = 36

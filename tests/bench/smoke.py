@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """A short run of the rows on both systems: each must give all of its figures, whatever they are.
 
 usage: smoke.py MOLDAU LOG_FOLDER [--quick]     closes with `N passed, N failed`
@@ -12,11 +12,7 @@ import pathlib
 import subprocess
 import sys
 
-sys.dont_write_bytecode = True
-
-import feature_row  # noqa: E402
-import rows_loops  # noqa: E402
-import table  # noqa: E402
+from tests.bench import feature_row, rows_loops, table
 
 HERE = pathlib.Path(__file__).resolve().parent
 LOAD = ["broker CPU, us a record", "most memory, MB", "client CPU, us a record",

@@ -9,7 +9,7 @@ import json
 import pathlib
 import statistics
 
-from machine import QUIET_PERCENT
+from tests.bench.machine import QUIET_PERCENT
 
 SYSTEMS = ("Kafka", "Moldau")
 CPU = "broker CPU, us a record"

@@ -1,25 +1,17 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """What performance.md is made of: ratios within a round, medians, promises, complete pairs."""
 
 import collections
 import json
 import pathlib
 import subprocess
-import sys
 import tempfile
 import unittest
 from unittest import mock
 
-sys.dont_write_bytecode = True
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE))
+from tests.bench import chart, machine, rows_jump, rows_production, table, warming
 
-import chart  # noqa: E402
-import machine  # noqa: E402
-import rows_jump  # noqa: E402
-import rows_production  # noqa: E402
-import table  # noqa: E402
-import warming  # noqa: E402
+HERE = pathlib.Path(__file__).resolve().parent
 
 ROW, METRIC = "produce 1 KiB on 1", "records/s"
 EXIT_MISSED = 3  # as docs/reference/performance.md says

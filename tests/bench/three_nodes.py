@@ -5,8 +5,7 @@ import os
 import signal
 import time
 
-import brokers
-import wire
+from tests.bench import brokers, wire
 
 WAIT_SECONDS_MAX = 180
 RETRY_SECONDS = 0.005

@@ -4,7 +4,7 @@ import collections
 import contextlib
 import time
 
-import machine
+from tests.bench import machine
 
 SECONDS_MAX = 300
 STEP_SECONDS = 10

@@ -21,7 +21,7 @@ import threading
 import time
 import urllib.request
 
-from node import MOLDAU, Node
+from tests.lib.node import MOLDAU, Node
 
 CONNECTIONS = 10_000
 # Half of what the budgets of requests and answers allow on so many cores.

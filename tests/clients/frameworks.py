@@ -12,8 +12,8 @@ import time
 import urllib.error
 import urllib.request
 
-import ports
-from stream import StreamError
+from tests.clients.stream import StreamError
+from tests.lib import ports
 
 JAVA = str(pathlib.Path(__file__).resolve().parent / "java" / "run.sh")
 RECORDS = 1000

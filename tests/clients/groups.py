@@ -10,7 +10,7 @@ import signal
 import subprocess
 import time
 
-from stream import Client, StreamError
+from tests.clients.stream import Client, StreamError
 
 HERE = pathlib.Path(__file__).resolve().parent
 TOPIC = "flights"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Every client library through the same checks, each on a node of its own, and one table.
 
 usage: tests/clients/matrix.py LOG_FOLDER [CLIENT...]
@@ -28,11 +28,8 @@ import subprocess
 import sys
 import threading
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-
-from node import ROOT, Node, NodeError
-import segments
+from tests.lib import segments
+from tests.lib.node import ROOT, Node, NodeError
 
 HERE = pathlib.Path(__file__).resolve().parent
 CODECS = segments.CODECS

@@ -1,17 +1,13 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """What makes a cell of the matrix red: what a client says, against what matrix.txt says of it."""
 
 import pathlib
-import sys
 import tempfile
 import types
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-
-import matrix  # noqa: E402
-import segments  # noqa: E402
+from tests.clients import matrix
+from tests.lib import segments
 
 
 def client_that_said(*lines, beyond=""):

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Runs one suite of real clients against a live node of its own.
 
 usage: tests/clients/run.py SUITE LOG_FOLDER [--megabytes N]
@@ -22,14 +22,8 @@ import signal
 import subprocess
 import sys
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-
-import abuse
-import frameworks
-import groups
-from node import Node, NodeError
-import stream
+from tests.clients import abuse, frameworks, groups, stream
+from tests.lib.node import Node, NodeError
 
 HERE = pathlib.Path(__file__).resolve().parent
 SUITE_SECONDS_MAX = 300

@@ -19,8 +19,8 @@ import subprocess
 import threading
 import time
 
-from node import ROOT
-import segments
+from tests.lib import segments
+from tests.lib.node import ROOT
 
 HERE = pathlib.Path(__file__).resolve().parent
 CODECS = list(segments.CODECS)

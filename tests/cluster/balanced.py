@@ -4,7 +4,7 @@ import collections
 import subprocess
 import threading
 
-from harness import WAIT_SECONDS_MAX, expect
+from tests.lib.harness import WAIT_SECONDS_MAX, expect
 
 TOPIC = "counted"
 # The machine's own disk may be fuller than the default limit.

@@ -2,11 +2,9 @@
 
 import collections
 
-from harness import CommandError
-from share_wire import ask, batch
-
-# isort: split
-from messages import Reader, leaves, own_message
+from tests.cluster.share_wire import ask, batch
+from tests.lib.harness import CommandError
+from tests.lib.messages import Reader, leaves, own_message
 
 
 def take_cut(node, pattern, known=0, groups=".*"):

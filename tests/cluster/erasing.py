@@ -6,7 +6,7 @@ import os
 import pathlib
 import random
 
-from harness import WAIT_SECONDS_MAX, expect
+from tests.lib.harness import WAIT_SECONDS_MAX, expect
 
 COMPACTED = ("--config", "cleanup.policy=compact")
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Runs the functions test_*(folder) of the files tests/cluster/test_*.py.
 
 usage: tests/cluster/run.py LOG_FOLDER [--all] [--folder FOLDER] [--only FILE.FUNCTION | NAME...]
@@ -17,11 +17,9 @@ import sys
 import time
 import traceback
 
-sys.dont_write_bytecode = True
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent))
+from tests.lib.outcomes import INCONCLUSIVE_STATUS, Inconclusive
 
-from outcomes import INCONCLUSIVE_STATUS, Inconclusive
+HERE = pathlib.Path(__file__).resolve().parent
 
 
 def import_tests(name):
@@ -37,12 +35,9 @@ def import_tests(name):
 
 
 def find_tests(folder, only):
-    # It puts the folders of the shared helpers on the path.
-    importlib.import_module("harness")
     for path in sorted(folder.glob(f"{only.partition('.')[0]}.py" if only else "test_*.py")):
-        # An earlier file's imports may have put a folder with a file of this name in front.
-        sys.path.insert(0, str(folder))
-        for name, test in list(vars(import_tests(path.stem)).items()):
+        module = ".".join(path.relative_to(pathlib.Path.cwd()).with_suffix("").parts)
+        for name, test in list(vars(import_tests(module)).items()):
             if only and only != f"{path.stem}.{name}":
                 continue
             # tests/upgrade/releases.py puts None in the place of a test that does not apply.

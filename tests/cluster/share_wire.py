@@ -2,14 +2,10 @@
 
 import json
 import struct
-import sys
 
-from harness import ROOT, expect
-
-sys.path += [str(ROOT / "tests" / "kafka" / "refusals"), str(ROOT / "tests" / "registry")]
-
-from batches import batch
-from messages import Connection
+from tests.lib.batches import batch
+from tests.lib.harness import expect
+from tests.lib.messages import Connection
 
 GAP, ACCEPT, RELEASE, REJECT, RENEW = range(5)
 NOT_LEADER, INVALID_REQUEST, POLICY_VIOLATION, INVALID_RECORD_STATE = 6, 42, 44, 121

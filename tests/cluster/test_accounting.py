@@ -1,7 +1,7 @@
 """The accounting of verifiable.py finds each kind of wrong log."""
 
-from harness import Failure, expect
-from verifiable import account
+from tests.cluster.verifiable import account
+from tests.lib.harness import Failure, expect
 
 SOUND = [(0, 0, 0), (1, 0, 1), (0, 1, 2), (0, 2, 3)]
 WRONG = {

@@ -2,7 +2,7 @@
 
 import json
 
-from harness import Cluster, expect, guards
+from tests.lib.harness import Cluster, expect, guards
 
 ELR = "eligible.leader.replicas.version"
 THROTTLE_BYTES = 10_000

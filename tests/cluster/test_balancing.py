@@ -3,9 +3,11 @@
 import json
 import time
 
-from balanced import (SETTINGS, STANDING_MOVES, TOPIC, Counted, add_broker, replicas, set_balance,
-                      shares, wait_for_shares, wait_for_state, write_batches)
-from harness import PATIENT_QUERY_SECONDS, Cluster, expect, guards
+from tests.cluster.balanced import (
+    SETTINGS, STANDING_MOVES, TOPIC, Counted, add_broker, replicas, set_balance, shares,
+    wait_for_shares, wait_for_state, write_batches,
+)
+from tests.lib.harness import PATIENT_QUERY_SECONDS, Cluster, expect, guards
 
 # Where nothing is to happen there is no state to wait for. A stall only weakens the check.
 SOME_ROUNDS_SECONDS = 3

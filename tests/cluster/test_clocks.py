@@ -9,9 +9,9 @@ import threading
 import time
 import urllib.request
 
-from harness import Cluster, expect, guards
-from ports import free_ports
-from test_finished_producers import Producer, messages
+from tests.cluster.test_finished_producers import Producer, messages
+from tests.lib.harness import Cluster, expect, guards
+from tests.lib.ports import free_ports
 
 # While the file exists, the process that preloads this lives ten days later.
 LATER = """

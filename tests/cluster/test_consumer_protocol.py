@@ -2,9 +2,9 @@
 
 import json
 
-from harness import ROOT, Cluster, expect, guards, kafka_tool
-from supervisor import Supervisor
-from verifiable import Tool, account, places_of
+from tests.cluster.verifiable import Tool, account, places_of
+from tests.lib.harness import ROOT, Cluster, expect, guards, kafka_tool
+from tests.lib.supervisor import Supervisor
 
 TOPIC, GROUP, PARTITIONS = "orders", "billing", 6
 RECORDS_OF_ROUND = 120

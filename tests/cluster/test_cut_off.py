@@ -4,15 +4,11 @@ import concurrent.futures
 import contextlib
 import pathlib
 import socket
-import sys
 import time
 
-from harness import COMBINED, ROOT, WAIT_SECONDS_MAX, Cluster, CommandError, expect, guards
-from share_wire import Connection, ask, batch, port_of
-
-sys.path.append(str(ROOT / "tests" / "balancers"))
-
-from balancers import add_listener
+from tests.cluster.share_wire import Connection, ask, batch, port_of
+from tests.lib.balancers import add_listener
+from tests.lib.harness import COMBINED, WAIT_SECONDS_MAX, Cluster, CommandError, expect, guards
 
 SETTINGS = {"moldau.cores": 2, "auto.leader.rebalance.enable": "false"}
 # Nothing reports that a broker will not act. One that is cut off acts within 7 s.

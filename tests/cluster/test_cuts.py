@@ -4,8 +4,8 @@ import concurrent.futures
 import json
 import subprocess
 
-from cut_wire import Transactions, take_cut
-from harness import MOLDAU, Cluster, CommandError, expect, guards
+from tests.cluster.cut_wire import Transactions, take_cut
+from tests.lib.harness import MOLDAU, Cluster, CommandError, expect, guards
 
 SINGLE = {"default.replication.factor": 1, "min.insync.replicas": 1,
           "offsets.topic.replication.factor": 1, "transaction.state.log.num.partitions": 4,

@@ -2,8 +2,8 @@
 
 import time
 
-from harness import Cluster, expect, guards
-from share_wire import FAST, Member, Queue, ask, port_of
+from tests.cluster.share_wire import FAST, Member, Queue, ask, port_of
+from tests.lib.harness import Cluster, expect, guards
 
 HOUR_MS = 3_600_000
 

@@ -2,8 +2,8 @@
 
 import json
 
-import segments
-from harness import Cluster, expect, guards
+from tests.lib import segments
+from tests.lib.harness import Cluster, expect, guards
 
 ONE_CORE = {"moldau.cores": 1}
 FIRST = "x" * 70_000  # a smaller segment defers nothing

@@ -2,7 +2,7 @@
 
 import shutil
 
-from harness import Cluster, expect, guards
+from tests.lib.harness import Cluster, expect, guards
 
 
 def expect_no_loss(folder, harm, disk=0, end="kill", dies_once=False):

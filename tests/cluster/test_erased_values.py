@@ -3,7 +3,7 @@
 import contextlib
 import shutil
 
-from harness import Cluster, expect, guards
+from tests.lib.harness import Cluster, expect, guards
 
 SETTINGS = {"log.cleaner.backoff.ms": 100, "log.segment.delete.delay.ms": 0,
             "log.cleanup.policy": "compact", "log.cleaner.max.compaction.lag.ms": 1000}

@@ -6,9 +6,10 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 from confluent_kafka import Producer
-from erasing import COMPACTED, erase, holders, remains, secret
-from harness import WAIT_SECONDS_MAX, Cluster, expect, guards
-from share_wire import ask
+
+from tests.cluster.erasing import COMPACTED, erase, holders, remains, secret
+from tests.cluster.share_wire import ask
+from tests.lib.harness import WAIT_SECONDS_MAX, Cluster, expect, guards
 
 # Nothing but the erasure removes a record within the test's time.
 SETTINGS = {"log.cleaner.backoff.ms": 3_600_000, "log.segment.delete.delay.ms": 3_600_000,

@@ -3,7 +3,7 @@
 import pathlib
 import socket
 
-from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, guards
+from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, guards
 
 UNIT = pathlib.Path(__file__).resolve().parents[2] / "packaging/moldau.service"
 

@@ -2,8 +2,8 @@
 
 import json
 
-from harness import Cluster, expect, guards
-from test_txn_commands import left_open, values
+from tests.cluster.test_txn_commands import left_open, values
+from tests.lib.harness import Cluster, expect, guards
 
 ONE_COORDINATOR = {"transaction.state.log.num.partitions": 1,
                    "transaction.state.log.replication.factor": 1,

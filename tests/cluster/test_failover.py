@@ -1,7 +1,7 @@
 """Nodes fail under the load of Kafka's verifiable clients, and no acknowledged record is lost."""
 
-from harness import Cluster, expect, guards
-from verifiable import Load
+from tests.cluster.verifiable import Load
+from tests.lib.harness import Cluster, expect, guards
 
 
 def kill_and_restart(cluster, load, node):

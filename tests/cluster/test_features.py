@@ -1,6 +1,6 @@
 """`moldau cluster features upgrade` and `downgrade`."""
 
-from harness import Cluster, expect
+from tests.lib.harness import Cluster, expect
 
 NAMES = ("group.version", "transaction.version")
 

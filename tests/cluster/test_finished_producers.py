@@ -4,15 +4,11 @@ import contextlib
 import itertools
 import re
 import struct
-import sys
 
-from harness import MOLDAU, ROOT, Cluster, expect, guards
-import stream
-
-sys.path += [str(ROOT / "tests" / name) for name in ("kafka/refusals", "registry")]
-
-import messages
-from batches import crc32c
+from tests.clients import stream
+from tests.lib import messages
+from tests.lib.batches import crc32c
+from tests.lib.harness import MOLDAU, ROOT, Cluster, expect, guards
 
 PARTITIONS = range(50)
 SETTINGS = {"moldau.producer.state.bytes": 1 << 20, "moldau.cores": 1,

@@ -4,9 +4,11 @@ import json
 import subprocess
 import time
 
-from harness import MOLDAU, Cluster, expect, guards
-from test_lookup import COMPACTED, LOOKUP, QUICK_CLEANER, get, put, wait_for_compaction
-from test_txn_commands import SETTINGS, left_open
+from tests.cluster.test_lookup import (
+    COMPACTED, LOOKUP, QUICK_CLEANER, get, put, wait_for_compaction,
+)
+from tests.cluster.test_txn_commands import SETTINGS, left_open
+from tests.lib.harness import MOLDAU, Cluster, expect, guards
 
 SMALL_SEGMENTS = ("--config", "internal.segment.bytes=8192")
 

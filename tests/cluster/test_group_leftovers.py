@@ -1,7 +1,7 @@
 """What deleted topics and departed consumers leave behind misleads and hinders nobody."""
 
-from harness import Cluster, expect, guards
-from share_wire import ACCEPT, FAST, Member, Queue, port_of
+from tests.cluster.share_wire import ACCEPT, FAST, Member, Queue, port_of
+from tests.lib.harness import Cluster, expect, guards
 
 
 @guards("crash")

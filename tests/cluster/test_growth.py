@@ -3,7 +3,7 @@
 import pathlib
 import tarfile
 
-from harness import Cluster, expect, guards, thorough
+from tests.lib.harness import Cluster, expect, guards, thorough
 
 STORED = pathlib.Path(__file__).resolve().parent / "stored"
 SERVERS, VOTERS = "controller.quorum.bootstrap.servers", "controller.quorum.voters"

@@ -4,7 +4,7 @@ import contextlib
 import socket
 import subprocess
 
-from harness import Cluster, expect
+from tests.lib.harness import Cluster, expect
 
 # While the file exists, the process that preloads this waits for the space of the second disk.
 HANGING = """

@@ -3,7 +3,7 @@
 import json
 import subprocess
 
-from harness import MOLDAU, Cluster, expect
+from tests.lib.harness import MOLDAU, Cluster, expect
 
 
 def wait_for_text(cluster, nodes, page, *texts):

@@ -2,9 +2,9 @@
 
 import json
 
-from harness import Cluster, expect, guards
-from ports import free_ports
-from test_txn_commands import left_open
+from tests.cluster.test_txn_commands import left_open
+from tests.lib.harness import Cluster, expect, guards
+from tests.lib.ports import free_ports
 
 
 class HidingCluster(Cluster):

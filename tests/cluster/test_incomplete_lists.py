@@ -1,8 +1,8 @@
 """Commands that go by a list which ACLs filter, or which a dead broker leaves incomplete."""
 
-from harness import Cluster, expect, guards
-from test_failed_records import ONE_COORDINATOR
-from test_txn_commands import left_open, values
+from tests.cluster.test_failed_records import ONE_COORDINATOR
+from tests.cluster.test_txn_commands import left_open, values
+from tests.lib.harness import Cluster, expect, guards
 
 # The tests' user may do all that it has not denied itself.
 OPEN_ACLS = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

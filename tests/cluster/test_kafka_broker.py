@@ -3,14 +3,10 @@
 import contextlib
 import socketserver
 import struct
-import sys
 import threading
 
-from harness import CLUSTER_ID, ROOT, Cluster, expect, guards
-
-sys.path.append(str(ROOT / "tests/kafka/refusals"))
-
-from messages import Connection
+from tests.lib.harness import CLUSTER_ID, Cluster, expect, guards
+from tests.lib.messages import Connection
 
 KAFKA = 9
 API_VERSIONS, DESCRIBE_ACLS = 18, 29

@@ -2,15 +2,11 @@
 
 import contextlib
 import os
-import sys
 
-from harness import ROOT, Cluster, expect
-
-sys.path += [str(ROOT / "tests" / "kafka" / "metrics"), str(ROOT / "tests" / "replace")]
-
-from day import falling_counters, series_of
-from sides import moldau_day, page_of
-from test_finished_producers import INVALID_TXN_STATE, Producer, messages
+from tests.cluster.test_finished_producers import INVALID_TXN_STATE, Producer, messages
+from tests.kafka.metrics.day import falling_counters, series_of
+from tests.kafka.metrics.sides import moldau_day, page_of
+from tests.lib.harness import Cluster, expect
 
 TOPICS, REPLICAS = "kafka_server_brokertopicmetrics_", "kafka_server_replicamanager_"
 REQUESTS = "kafka_network_requestmetrics_requests_total"

@@ -2,7 +2,7 @@
 
 import subprocess
 
-from harness import Cluster, thorough
+from tests.lib.harness import Cluster, thorough
 
 LOOPS = 32
 

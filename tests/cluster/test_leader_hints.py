@@ -1,7 +1,7 @@
 """What a response says of a partition's leader (KIP-951)."""
 
-from harness import Cluster, expect
-from share_wire import ask
+from tests.cluster.share_wire import ask
+from tests.lib.harness import Cluster, expect
 
 CURRENT_LEADER = 1
 

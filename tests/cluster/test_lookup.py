@@ -6,8 +6,8 @@ import time
 import urllib.parse
 import urllib.request
 
-from harness import WAIT_SECONDS_MAX, Cluster, expect, guards
-from test_txn_commands import SETTINGS, left_open
+from tests.cluster.test_txn_commands import SETTINGS, left_open
+from tests.lib.harness import WAIT_SECONDS_MAX, Cluster, expect, guards
 
 LOOKUP = ("--config", "moldau.lookup=true")
 COMPACTED = ("--config", "cleanup.policy=compact", "--config", "internal.segment.bytes=4096",

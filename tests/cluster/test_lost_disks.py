@@ -3,8 +3,8 @@
 import shutil
 import subprocess
 
-from harness import Cluster, expect, guards
-from test_quorum import has_logged, topics
+from tests.cluster.test_quorum import has_logged, topics
+from tests.lib.harness import Cluster, expect, guards
 
 
 def expect_end(node, text):

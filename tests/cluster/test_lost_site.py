@@ -1,7 +1,7 @@
 """zones.md's steps for two sites and a witness, of which one site is destroyed."""
 
-from harness import COMBINED, expect, guards
-from test_rack_verdict import cluster_in
+from tests.cluster.test_rack_verdict import cluster_in
+from tests.lib.harness import COMBINED, expect, guards
 
 
 @guards("lost-rack")

@@ -1,6 +1,6 @@
 """How brokers join, leave and die, as the controller sees it."""
 
-from harness import WAIT_SECONDS_MAX, Cluster, expect, guards
+from tests.lib.harness import WAIT_SECONDS_MAX, Cluster, expect, guards
 
 # No session ends during a test, so whatever is fenced was found dead.
 ENDLESS_SESSIONS = {"broker.session.timeout.ms": 3_600_000}

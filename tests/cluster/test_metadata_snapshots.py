@@ -2,7 +2,7 @@
 
 import re
 
-from harness import Cluster, expect
+from tests.lib.harness import Cluster, expect
 
 
 def test_a_snapshot_names_the_epoch_of_its_last_record(folder):

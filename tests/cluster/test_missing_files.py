@@ -1,6 +1,6 @@
 """A broker crashes, and returns without the first segment of a replica."""
 
-from harness import Cluster, expect, guards
+from tests.lib.harness import Cluster, expect, guards
 
 ROLES = ["controller", "broker", "broker"]
 SEGMENT_BYTES = 1 << 20

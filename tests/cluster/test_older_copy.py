@@ -4,7 +4,7 @@ import shutil
 import subprocess
 import time
 
-from harness import Cluster, expect, guards, kafka_tool
+from tests.lib.harness import Cluster, expect, guards, kafka_tool
 
 FIRST, SECOND = "a\nb\n", "c\nd\n"
 WAIT_FOR_LOGS_SECONDS = 3

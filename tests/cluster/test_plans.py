@@ -3,10 +3,11 @@
 import json
 import subprocess
 
-from harness import (COMBINED, MOLDAU, PATIENT_QUERY_SECONDS, WAIT_SECONDS_MAX, Cluster, expect,
-                     guards)
-from test_hidden_topics import HidingCluster
-from test_resizing import SMALL, fill, read, refuses
+from tests.cluster.test_hidden_topics import HidingCluster
+from tests.cluster.test_resizing import SMALL, fill, read, refuses
+from tests.lib.harness import (
+    COMBINED, MOLDAU, PATIENT_QUERY_SECONDS, WAIT_SECONDS_MAX, Cluster, expect, guards,
+)
 
 REGIONS = "moldau.min.insync.regions"
 # A stall must not fence a broker, which would change the plans.

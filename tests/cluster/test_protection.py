@@ -2,16 +2,12 @@
 
 import concurrent.futures
 import json
-import sys
 import time
 
-from harness import ROOT, Cluster, expect
-from ports import free_ports
-from share_wire import FAST, REJECT, Member, Queue, ask, batch, port_of
-
-sys.path.append(str(ROOT / "tests" / "security"))
-
-from raw import Connection
+from tests.cluster.share_wire import FAST, REJECT, Member, Queue, ask, batch, port_of
+from tests.lib.harness import Cluster, expect
+from tests.lib.ports import free_ports
+from tests.security.raw import Connection
 
 HOLDS, MINIMUM, LOCK = (f"moldau.retention.{key}" for key in ("holds", "min.ms", "lock"))
 EAGER = {"log.retention.check.interval.ms": 100, "log.cleaner.backoff.ms": 100}

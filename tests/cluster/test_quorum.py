@@ -5,7 +5,7 @@ import socket
 import struct
 import threading
 
-from harness import CLUSTER_ID, COMBINED, Cluster, alone, expect, guards, thorough
+from tests.lib.harness import CLUSTER_ID, COMBINED, Cluster, alone, expect, guards, thorough
 
 OTHER_CLUSTER_ID = "b3RoZXItY2x1c3Rlci0xMg"
 ONE_REPLICA = {"default.replication.factor": 1, "min.insync.replicas": 1,

@@ -4,8 +4,10 @@ import json
 import re
 import subprocess
 
-from harness import COMBINED, ROOT, WAIT_SECONDS_MAX, Cluster, CommandError, expect, guards
-from ports import free_ports
+from tests.lib.harness import (
+    COMBINED, ROOT, WAIT_SECONDS_MAX, Cluster, CommandError, expect, guards,
+)
+from tests.lib.ports import free_ports
 
 
 def cluster_in(folder, *nodes):

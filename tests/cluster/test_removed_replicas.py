@@ -1,6 +1,6 @@
 """A replica is removed while the one that stays has lost a record."""
 
-from harness import Cluster, expect, guards
+from tests.lib.harness import Cluster, expect, guards
 
 ROLES = ["controller", "broker", "broker"]
 SETTINGS = {"min.insync.replicas": 1, "moldau.tail.cache.bytes": 0}

@@ -5,9 +5,9 @@ import json
 import signal
 import subprocess
 
-from harness import COMBINED, MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, guards
-from ports import free_ports
-from test_growth import SERVERS, join, voters
+from tests.cluster.test_growth import SERVERS, join, voters
+from tests.lib.harness import COMBINED, MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, guards
+from tests.lib.ports import free_ports
 
 SMALL = {"transaction.state.log.num.partitions": 2, "moldau.cores": 1}
 BULK = ("x" * 1000 + "\n") * 8000

@@ -4,8 +4,8 @@ import contextlib
 import shutil
 import subprocess
 
-from harness import WAIT_SECONDS_MAX, Cluster, expect, guards
-from test_eligibility import restore, wipe
+from tests.cluster.test_eligibility import restore, wipe
+from tests.lib.harness import WAIT_SECONDS_MAX, Cluster, expect, guards
 
 ROLES = ["controller", "broker", "broker"]
 

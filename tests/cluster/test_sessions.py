@@ -5,7 +5,7 @@ import socket
 import threading
 import time
 
-from harness import WAIT_SECONDS_MAX, Cluster, expect, guards
+from tests.lib.harness import WAIT_SECONDS_MAX, Cluster, expect, guards
 
 ROLES = ["controller", "broker", "broker", "broker"]
 

@@ -1,7 +1,7 @@
 """The leader of a queue has lost jobs, and the other replica is down."""
 
-from harness import Cluster, expect, guards
-from share_wire import ACCEPT, FAST, GAP, REJECT, Member, Queue, batch, port_of
+from tests.cluster.share_wire import ACCEPT, FAST, GAP, REJECT, Member, Queue, batch, port_of
+from tests.lib.harness import Cluster, expect, guards
 
 SETTINGS = FAST | {"min.insync.replicas": 1}
 SEGMENT_BYTES = 1 << 20

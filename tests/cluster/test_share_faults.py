@@ -3,16 +3,12 @@
 import concurrent.futures
 import random
 import socket
-import sys
 import time
 
-from harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards
-from share_wire import ACCEPT, FAST, REJECT, Member, Queue, ask, batch, port_of
-
-sys.path.append(str(ROOT / "tests" / "balancers"))
-
-from balancers import add_listener
-from batches import Record
+from tests.cluster.share_wire import ACCEPT, FAST, REJECT, Member, Queue, ask, batch, port_of
+from tests.lib.balancers import add_listener
+from tests.lib.batches import Record
+from tests.lib.harness import WAIT_SECONDS_MAX, Cluster, expect, guards
 
 
 def same(found, expected):

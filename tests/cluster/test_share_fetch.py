@@ -2,16 +2,14 @@
 
 import concurrent.futures
 import shutil
-import sys
 
-from harness import ROOT, Cluster, expect, guards
-from share_wire import (ACCEPT, FAST, GAP, INVALID_RECORD_STATE, INVALID_SESSION_EPOCH, NOT_LEADER,
-                        POLICY_VIOLATION, REJECT, RELEASE, RENEW, SESSION_LIMIT_REACHED,
-                        SESSION_NOT_FOUND, Member, Queue, ask, batch, batches_in, port_of)
-
-sys.path.append(str(ROOT / "tests" / "balancers"))
-
-from balancers import Edge, add_listener
+from tests.cluster.share_wire import (
+    ACCEPT, FAST, GAP, INVALID_RECORD_STATE, INVALID_SESSION_EPOCH, NOT_LEADER, POLICY_VIOLATION,
+    REJECT, RELEASE, RENEW, SESSION_LIMIT_REACHED, SESSION_NOT_FOUND, Member, Queue, ask, batch,
+    batches_in, port_of,
+)
+from tests.lib.balancers import Edge, add_listener
+from tests.lib.harness import Cluster, expect, guards
 
 
 def same(found, expected):

@@ -3,7 +3,7 @@ coordinators move, and goes with its topic and its group."""
 
 import re
 
-from harness import Cluster, expect, guards
+from tests.lib.harness import Cluster, expect, guards
 
 STATE = "__share_group_state"
 SETTINGS = {

@@ -3,16 +3,14 @@
 import concurrent.futures
 import json
 import struct
-import sys
 
-from harness import ROOT, Cluster, expect, guards
-from share_wire import ACCEPT, FAST, REJECT, RELEASE, Member, Queue, ask, batch, port_of
-from batches import Record
-
-sys.path.append(str(ROOT / "tests/balancers"))
-
-from balancers import add_listener  # isort: skip
-from ports import free_ports  # isort: skip
+from tests.cluster.share_wire import (
+    ACCEPT, FAST, REJECT, RELEASE, Member, Queue, ask, batch, port_of,
+)
+from tests.lib.balancers import add_listener
+from tests.lib.batches import Record
+from tests.lib.harness import Cluster, expect, guards
+from tests.lib.ports import free_ports
 
 ORDER = "moldau.share.order=key"
 HOUR = 3_600_000

@@ -2,8 +2,8 @@
 
 import contextlib
 
-from flink_wire import STARTING, TOPIC, ResponseError, Sink, id_of, string
-from harness import Cluster, Failure, expect, guards
+from tests.cluster.flink_wire import STARTING, TOPIC, ResponseError, Sink, id_of, string
+from tests.lib.harness import Cluster, Failure, expect, guards
 
 STATE = "__transaction_state"
 INVALID_PRODUCER_EPOCH = 47

@@ -7,8 +7,8 @@ import contextlib
 import subprocess
 import time
 
-from harness import WAIT_SECONDS_MAX, Cluster, expect, guards
-import stream
+from tests.clients import stream
+from tests.lib.harness import WAIT_SECONDS_MAX, Cluster, expect, guards
 
 PARTITIONS = 6
 MEGABYTES = 30

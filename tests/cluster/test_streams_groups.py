@@ -4,16 +4,12 @@ import collections
 import json
 import pathlib
 import subprocess
-import sys
 
-from harness import ROOT, Cluster, expect, guards, kafka_tool
-
-sys.path += [str(ROOT / "tests" / each) for each in ("balancers", "kafka/refusals", "links")]
-
-from balancers import add_listener
-from messages import Connection
-from regions import Region
-from streams_members import Member, converge, counting, describe
+from tests.kafka.refusals.streams_members import Member, converge, counting, describe
+from tests.lib.balancers import add_listener
+from tests.lib.harness import ROOT, Cluster, expect, guards, kafka_tool
+from tests.lib.messages import Connection
+from tests.lib.regions import Region
 
 SETTINGS = {
     "group.streams.initial.rebalance.delay.ms": 0, "group.streams.assignment.interval.ms": 0,

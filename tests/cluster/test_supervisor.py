@@ -4,10 +4,10 @@ import pathlib
 import tempfile
 import types
 
-from harness import Failure, expect
-from outcomes import Inconclusive
-from polling import wait_for
-from supervisor import Client, Supervisor, Violation
+from tests.lib.harness import Failure, expect
+from tests.lib.outcomes import Inconclusive
+from tests.lib.polling import wait_for
+from tests.lib.supervisor import Client, Supervisor, Violation
 
 # It reads the records 0 to 3 from its committed offset on. $1 runs once record 1 is committed.
 CONSUMER = """for record in $(seq "$(cat offset)" 3); do

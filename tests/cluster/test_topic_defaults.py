@@ -1,6 +1,6 @@
 """The defaults of topics when only the brokers' files have them."""
 
-from harness import Cluster, expect
+from tests.lib.harness import Cluster, expect
 
 KEYS = ("num.partitions", "default.replication.factor", "min.insync.replicas")
 

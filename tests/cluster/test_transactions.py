@@ -11,8 +11,8 @@ import itertools
 import subprocess
 import threading
 
-import frameworks
-from harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards
+from tests.clients import frameworks
+from tests.lib.harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards
 
 BUILT = ROOT / "build/clients"
 JAVA = ROOT / "tests/clients/java/run.sh"

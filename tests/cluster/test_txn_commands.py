@@ -6,7 +6,7 @@ import socket
 import struct
 import subprocess
 
-from harness import MOLDAU, Cluster, expect, guards, thorough
+from tests.lib.harness import MOLDAU, Cluster, expect, guards, thorough
 
 SETTINGS = {"transaction.state.log.num.partitions": 3}
 

@@ -2,8 +2,8 @@
 
 import subprocess
 
-from harness import MOLDAU, Cluster, expect, guards
-from share_wire import ask
+from tests.cluster.share_wire import ask
+from tests.lib.harness import MOLDAU, Cluster, expect, guards
 
 
 @guards("crash")

@@ -5,7 +5,7 @@ import re
 import socket
 import struct
 
-from harness import Cluster, thorough
+from tests.lib.harness import Cluster, thorough
 
 FETCH, PARTITIONS = 1, 1000
 

@@ -3,8 +3,8 @@
 import collections
 import json
 
-from harness import expect, kafka_tool
-from supervisor import Client, Supervisor
+from tests.lib.harness import expect, kafka_tool
+from tests.lib.supervisor import Client, Supervisor
 
 RECORDS_PER_SECOND = 200
 PARTITIONS = 3

@@ -5,8 +5,8 @@ import time
 import urllib.error
 import urllib.request
 
-from client import Client, expect
-from node import Node
+from tests.commands.client import Client, expect
+from tests.lib.node import Node
 
 AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 ALL = ("--from", "beginning", "--exit")

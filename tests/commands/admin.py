@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """The commands that look at a cluster and change it, against a node of ours; on_kafka.py runs most
 of them against Apache Kafka too.
 
@@ -12,14 +12,10 @@ import re
 import subprocess
 import sys
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.dont_write_bytecode = True
-sys.path[1:1] = [str(HERE.parent / "clients"), str(HERE.parent)]
-
-from client import Client, end_on_sigterm, expect, run_checks
-from node import MOLDAU, Node
-from polling import wait_for
-import shells
+from tests.commands import shells
+from tests.commands.client import Client, end_on_sigterm, expect, run_checks
+from tests.lib.node import MOLDAU, Node
+from tests.lib.polling import wait_for
 
 WAIT_SECONDS_MAX = 20
 

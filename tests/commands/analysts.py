@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Queries as analysts write them, by `moldau sql` and by DuckDB over the same records. Each must
 give DuckDB's rows without a warning; one that means something else in SQLite must warn.
 
@@ -12,13 +12,10 @@ import random
 import re
 import sys
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.dont_write_bytecode = True
-sys.path[1:1] = [str(HERE.parent / "clients"), str(HERE.parent)]
+import duckdb
 
-import duckdb  # noqa: E402
-from client import Client, end_on_sigterm  # noqa: E402
-from node import Node  # noqa: E402
+from tests.commands.client import Client, end_on_sigterm
+from tests.lib.node import Node
 
 START_MS = 1_769_817_600_000  # 2026-01-31
 

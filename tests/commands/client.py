@@ -10,7 +10,7 @@ import sys
 import threading
 import time
 
-from node import MOLDAU
+from tests.lib.node import MOLDAU
 
 COMMAND_SECONDS_MAX = 120
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """`moldau start --cluster`, and the commands against the three processes that it runs.
 
 usage: tests/commands/cluster.py LOG_FOLDER [NAME...]   with NAMEs, only the checks that contain one
@@ -16,14 +16,10 @@ import socket
 import subprocess
 import sys
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-
-import ports
-from client import COMMAND_SECONDS_MAX, Client, end_on_sigterm, expect, run_checks
-from node import MOLDAU
-from polling import wait_for
+from tests.commands.client import COMMAND_SECONDS_MAX, Client, end_on_sigterm, expect, run_checks
+from tests.lib import ports
+from tests.lib.node import MOLDAU
+from tests.lib.polling import wait_for
 
 NODE_ROW = re.compile(r"^ *(\d+)  (127\.0\.0\.1:\d+) +\S+ +(\d+)  ", re.MULTILINE)
 

@@ -8,7 +8,7 @@ import os
 import signal
 import time
 
-from client import COMMAND_SECONDS_MAX, expect
+from tests.commands.client import COMMAND_SECONDS_MAX, expect
 
 BEGINNING = ("--from", "beginning", "--exit")
 # For records with fixed dates, which the node's next pass of retention would delete.

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Prints /metrics of nodes and an edge on which each metric has a value, for tools/metric_docs.py.
 
 usage: tests/commands/every_metric.py FOLDER
@@ -8,15 +8,10 @@ import pathlib
 import subprocess
 import sys
 
-sys.dont_write_bytecode = True
-sys.path += [str(pathlib.Path(__file__).resolve().parents[1] / name)
-             for name in ("cluster", "security", "balancers")]
-
-# isort: off
-from harness import MOLDAU, Cluster, CommandError  # noqa: E402
-from authority import Authority, tls_settings  # noqa: E402
-from balancers import Edge  # noqa: E402
-from ports import free_ports  # noqa: E402
+from tests.lib.authority import Authority, tls_settings
+from tests.lib.balancers import Edge
+from tests.lib.harness import MOLDAU, Cluster, CommandError
+from tests.lib.ports import free_ports
 
 SMALL = {"moldau.cores": 1, "default.replication.factor": 1, "min.insync.replicas": 1,
          "offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1,

@@ -5,8 +5,8 @@ import json
 import os
 import signal
 
-from client import COMMAND_SECONDS_MAX, Client, expect
-from node import Node
+from tests.commands.client import COMMAND_SECONDS_MAX, Client, expect
+from tests.lib.node import Node
 
 ALL = ("--from-beginning", "--exit")
 NOON = 1_769_860_800_000  # 2026-01-31T12:00:00Z

@@ -5,9 +5,9 @@ import os
 import struct
 import time
 
-from client import Client, expect
-from node import Node
-from nodes import get
+from tests.commands.client import Client, expect
+from tests.commands.nodes import get
+from tests.lib.node import Node
 
 MONTH_MS = 30 * 86_400_000
 

@@ -7,7 +7,7 @@ import re
 import struct
 import termios
 
-from client import COMMAND_SECONDS_MAX, expect
+from tests.commands.client import COMMAND_SECONDS_MAX, expect
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 

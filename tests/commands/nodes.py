@@ -7,9 +7,9 @@ import time
 import urllib.error
 import urllib.request
 
-import ports
-from client import Client, expect
-from node import MOLDAU, Node
+from tests.commands.client import Client, expect
+from tests.lib import ports
+from tests.lib.node import MOLDAU, Node
 
 STOP_SECONDS_MAX = 20
 # Harnesses wait for this, word by word as Apache Kafka writes it.

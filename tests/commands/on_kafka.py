@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """The client commands of the moldau binary against Apache Kafka.
 
 usage: tests/commands/on_kafka.py LOG_FOLDER KAFKA_HOME [NAME...]
@@ -11,16 +11,11 @@ import signal
 import subprocess
 import sys
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.dont_write_bytecode = True
-sys.path[1:1] = [str(HERE.parent / "clients"), str(HERE.parent)]
+from tests.commands import admin, data, run, sql
+from tests.commands.client import end_on_sigterm, KafkaClient, run_checks
+from tests.lib import ports
 
-import admin
-import data
-import ports
-import run
-import sql
-from client import end_on_sigterm, KafkaClient, run_checks
+HERE = pathlib.Path(__file__).resolve().parent
 
 CHECKS = (run.first_steps, run.topics, run.keys_headers_partitions, run.where_to_begin, run.groups,
           run.codecs, run.acks, *data.CHECKS, *admin.KAFKA_TOO, *sql.KAFKA_TOO)

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """A node built with ThreadSanitizer, on three loops, while clients produce and consume on many
 partitions, topics come and go and somebody polls the HTTP pages; then SIGTERM, a start on what it
 left, kill -9 and another start. Any report of the sanitizer is a failure.
@@ -16,10 +16,7 @@ import time
 import urllib.error
 import urllib.request
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-
-from node import MOLDAU, Node, NodeError
+from tests.lib.node import MOLDAU, Node, NodeError
 
 PARTITIONS = 32
 LOOPS = 3

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """The client commands of the moldau binary against a live node: answers, JSON, exit codes, and a
 node that is killed while records stream in.
 
@@ -6,7 +6,6 @@ usage: tests/commands/run.py LOG_FOLDER [NAME...]     with NAMEs, only the check
 """
 
 import json
-import pathlib
 import shutil
 import signal
 import socket
@@ -15,22 +14,10 @@ import subprocess
 import sys
 import time
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-
-import acls
-import data
-import habits
-import health
-import manual
-import metrics
-import nodes
-import ports
-import settings
-import spellings
-from client import COMMAND_SECONDS_MAX, Client, end_on_sigterm, expect, run_checks
-from node import MOLDAU, Node
+from tests.commands import acls, data, habits, health, manual, metrics, nodes, settings, spellings
+from tests.commands.client import COMMAND_SECONDS_MAX, Client, end_on_sigterm, expect, run_checks
+from tests.lib import ports
+from tests.lib.node import MOLDAU, Node
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 

@@ -1,7 +1,7 @@
 """Checks of where a node's settings come from: variables, providers, files as editors save them."""
 
-from client import Client, expect
-from node import Node
+from tests.commands.client import Client, expect
+from tests.lib.node import Node
 
 
 def partitions_of_a_new_topic(commands, node):

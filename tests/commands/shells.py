@@ -5,8 +5,8 @@ import os
 import subprocess
 import time
 
-from client import COMMAND_SECONDS_MAX, expect
-from node import MOLDAU
+from tests.commands.client import COMMAND_SECONDS_MAX, expect
+from tests.lib.node import MOLDAU
 
 # ^X tells the line as it is, and empties it.
 ZSHRC = """

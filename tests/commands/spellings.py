@@ -4,7 +4,7 @@ import itertools
 import pathlib
 import re
 
-from client import expect
+from tests.commands.client import expect
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """`moldau sql` against a live node: results, the prompt, and enrichment while processes die.
 
 usage: tests/commands/sql.py LOG_FOLDER [NAME...]     with NAMEs, only the checks that contain one
@@ -22,15 +22,11 @@ import time
 import urllib.request
 import uuid
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.dont_write_bytecode = True
-sys.path[1:1] = [str(HERE.parent / "clients"), str(HERE.parent)]
-
-import acls  # noqa: E402
-import ports  # noqa: E402
-from client import COMMAND_SECONDS_MAX, Client, end_on_sigterm, expect, run_checks  # noqa: E402
-from node import Node  # noqa: E402
-from polling import wait_for  # noqa: E402
+from tests.commands import acls
+from tests.commands.client import COMMAND_SECONDS_MAX, Client, end_on_sigterm, expect, run_checks
+from tests.lib import ports
+from tests.lib.node import Node
+from tests.lib.polling import wait_for
 
 WAIT_SECONDS_MAX = 90
 ENDLESS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) "

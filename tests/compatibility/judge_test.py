@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """The judge, on the output of this checkout's runners: they will be the last release's next."""
 
 import pathlib
@@ -7,22 +7,18 @@ import sys
 import tempfile
 import unittest
 
-sys.dont_write_bytecode = True
-
-import judge
+from tests.compatibility import judge
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 PROGRAM, FUNCTION = "commands/sql.py", "links/test_a.test_b"
 PROGRAM_SOURCE = """
-import sys
-sys.path += ["commands", "clients"]
-from client import expect, run_checks
+from tests.commands.client import expect, run_checks
 def sums(_): expect(False, "port 20417 says\\n  that the sum is 3")
 def joins(_): pass
 def dates(_): expect(False, "no date")
 sys.exit(run_checks([sums, joins, dates], None, []))
 """
-FUNCTION_SOURCE = """from harness import expect
+FUNCTION_SOURCE = """from tests.lib.harness import expect
 def check(): expect(False, "the link\\nis paused")
 def test_b(folder):
     try:

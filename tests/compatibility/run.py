@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Runs a test of the last release against this build, and judges it by corrections.toml.
 
 usage: tests/compatibility/run.py LOG_FOLDER TEST   a name of build/compatibility/tests.list
@@ -13,12 +13,9 @@ import signal
 import subprocess
 import sys
 
-sys.dont_write_bytecode = True
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
-
-import judge
-from outcomes import INCONCLUSIVE_STATUS
-from tree import ROOT, TESTS, TREE
+from tests.compatibility import judge
+from tests.compatibility.tree import ROOT, TESTS, TREE
+from tests.lib.outcomes import INCONCLUSIVE_STATUS
 
 CORRECTIONS = pathlib.Path(__file__).with_name("corrections.toml")
 

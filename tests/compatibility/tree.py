@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Prepares the last release's tree in build/compatibility.
 
 usage: tests/compatibility/tree.py                  unpacks it, and writes tests.list there
@@ -11,12 +11,10 @@ import shutil
 import subprocess
 import sys
 
-sys.dont_write_bytecode = True
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / "tools"), str(ROOT / "tests/tiers")]
-
-from steps import releases
+from tests.runner.steps import releases
 from tidylib import claims
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 TREE = ROOT / "build/compatibility"
 # A line for each test: its name, and then its marks.

@@ -9,7 +9,8 @@ import ssl
 import urllib.parse
 
 import jsonschema
-from harness import WAIT_SECONDS_MAX, expect
+
+from tests.lib.harness import WAIT_SECONDS_MAX, expect
 
 # (method, path) of openapi.json that have had a response with status 200.
 seen = set()

@@ -8,8 +8,9 @@ import re
 import shutil
 import subprocess
 
-from harness import MOLDAU, WAIT_SECONDS_MAX, expect
 from playwright import sync_api
+
+from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, expect
 
 see = sync_api.expect
 see.set_options(timeout=WAIT_SECONDS_MAX * 1000)

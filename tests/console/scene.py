@@ -9,7 +9,7 @@ import subprocess
 import threading
 import time
 
-from harness import MOLDAU, Cluster
+from tests.lib.harness import MOLDAU, Cluster
 
 WRITE = {"moldau.console.write": "true"}
 MARKUP = "<img src=x onerror=alert(1)><script>alert(2)</script>"

@@ -6,11 +6,10 @@ import re
 import socket
 import time
 
-import api as described
-import ports
-import scene
-from api import Api, segment
-from harness import ROOT, expect, guards
+from tests.console import api as described, scene
+from tests.console.api import Api, segment
+from tests.lib import ports
+from tests.lib.harness import ROOT, expect, guards
 
 START = 1_700_000_000_000
 

@@ -2,9 +2,9 @@
 
 import re
 
-import scene
-from api import Api
-from browser import see, tab_of
+from tests.console import scene
+from tests.console.api import Api
+from tests.console.browser import see, tab_of
 
 
 def test_a_lost_rack_blocks_and_a_new_broker_fills(folder):

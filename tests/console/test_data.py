@@ -3,11 +3,11 @@
 import json
 import re
 
-import ports
-import scene
-from api import Api
-from browser import WIDE, run_shown_command, see, tab_of
-from harness import expect, thorough
+from tests.console import scene
+from tests.console.api import Api
+from tests.console.browser import WIDE, run_shown_command, see, tab_of
+from tests.lib import ports
+from tests.lib.harness import expect, thorough
 
 TRACE = ("java.lang.IllegalStateException: no card\n"
          + "".join(f"\tat shop.Pay.step{n}(Pay.java:{n})\n" for n in range(200)))

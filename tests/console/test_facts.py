@@ -3,11 +3,11 @@
 import base64
 import json
 
-import ports
-import scene
-from api import Api
-from browser import tab_of
-from harness import expect, thorough
+from tests.console import scene
+from tests.console.api import Api
+from tests.console.browser import tab_of
+from tests.lib import ports
+from tests.lib.harness import expect, thorough
 
 PAYMENT = '{"id":9007199254740993,"sum":12345678901234567.10}'
 AVRO = {"type": "record", "name": "Payment", "fields": [

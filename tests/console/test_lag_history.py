@@ -2,9 +2,9 @@
 
 import time
 
-import scene
-from api import Api
-from harness import expect, thorough
+from tests.console import scene
+from tests.console.api import Api
+from tests.lib.harness import expect, thorough
 
 # kUnwatchedLagPeriod, and time for one reading. The test cannot ask whether there is a sample,
 # because asking takes one.

@@ -1,14 +1,11 @@
 """The manual in Chromium, held against the Markdown in docs/."""
 
 import re
-import sys
 
-import scene
-from api import Api
-from browser import see, tab_of
-from harness import ROOT, expect, thorough
-
-sys.path.insert(0, str(ROOT / "tools"))
+from tests.console import scene
+from tests.console.api import Api
+from tests.console.browser import see, tab_of
+from tests.lib.harness import ROOT, expect, thorough
 from tidylib.references import anchors
 
 DOCS = ROOT / "docs"

@@ -5,11 +5,11 @@ import json
 import re
 import urllib.parse
 
-import scene
-from api import Api
-from browser import see, tab_of
-from harness import WAIT_SECONDS_MAX, expect
-from polling import wait_for
+from tests.console import scene
+from tests.console.api import Api
+from tests.console.browser import see, tab_of
+from tests.lib.harness import WAIT_SECONDS_MAX, expect
+from tests.lib.polling import wait_for
 
 PIXELS_OF_P99 = """(canvas) => {
   const wanted = getComputedStyle(canvas).getPropertyValue("--series-3").trim();

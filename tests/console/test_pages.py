@@ -2,11 +2,11 @@
 
 import re
 
-import scene
-from api import Api, segment
-from browser import run_shown_command, see, tab_of
-from harness import WAIT_SECONDS_MAX, expect, thorough
-from polling import wait_for
+from tests.console import scene
+from tests.console.api import Api, segment
+from tests.console.browser import run_shown_command, see, tab_of
+from tests.lib.harness import WAIT_SECONDS_MAX, expect, thorough
+from tests.lib.polling import wait_for
 
 RACKS = ("eu/a", "eu/b", "us/a")
 # These depend on the disk and the folder of the checkout.

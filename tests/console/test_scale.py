@@ -7,10 +7,10 @@ import statistics
 import struct
 import time
 
-import scene
-from api import Api
-from browser import see, tab_of
-from harness import alone, expect, thorough
+from tests.console import scene
+from tests.console.api import Api
+from tests.console.browser import see, tab_of
+from tests.lib.harness import alone, expect, thorough
 
 COUNT = int(os.environ.get("CONSOLE_COUNT", "10000"))
 WATCH_SECONDS = int(os.environ.get("CONSOLE_WATCH_SECONDS", "60"))

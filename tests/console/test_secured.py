@@ -6,11 +6,11 @@ import re
 import subprocess
 import time
 
-import ports
-from api import Api
-from browser import see, tab_of
-from harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards, thorough
-from polling import wait_for
+from tests.console.api import Api
+from tests.console.browser import see, tab_of
+from tests.lib import ports
+from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards, thorough
+from tests.lib.polling import wait_for
 
 PASSWORD = "pässword: of alice"
 ACL = {"principal": "bob", "permission": "allow", "operation": "read", "type": "topic",

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """One of three brokers has a small disk, which another program fills. Balancing relieves it.
 That broker then gets a second disk, on which the replicas of a dead broker are rebuilt.
 
@@ -12,11 +12,10 @@ import shutil
 import subprocess
 import sys
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
-
-from balanced import SETTINGS, TOPIC, Counted, set_balance, wait_for_shares, wait_for_state
-from harness import PATIENT_QUERY_SECONDS, Cluster, expect
+from tests.cluster.balanced import (
+    SETTINGS, TOPIC, Counted, set_balance, wait_for_shares, wait_for_state,
+)
+from tests.lib.harness import PATIENT_QUERY_SECONDS, Cluster, expect
 
 MB = 1 << 20
 REPLICA_MB = 16

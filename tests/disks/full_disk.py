@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """A node on a small file system that its clients fill, and then somebody else.
 
 usage: unshare --mount [--map-root-user] tests/disks/full_disk.py LOG_FOLDER [--defer]
@@ -13,14 +13,10 @@ import subprocess
 import sys
 import time
 
-sys.dont_write_bytecode = True
-TESTS = pathlib.Path(__file__).resolve().parents[1]
-sys.path[:0] = [str(TESTS / "clients"), str(TESTS / "commands")]
-
-from client import Client, end_on_sigterm, expect, run_checks
-from load import DEFER, kcat, metric_sum, Producer, SMALL
-from node import Node
-from nodes import get
+from tests.commands.client import Client, end_on_sigterm, expect, run_checks
+from tests.commands.nodes import get
+from tests.disks.load import DEFER, kcat, metric_sum, Producer, SMALL
+from tests.lib.node import Node
 
 DISK_MB = 96
 RESERVE_BYTES = 8 << 20

@@ -9,8 +9,8 @@ import subprocess
 import threading
 import time
 
-from client import expect
-from nodes import get
+from tests.commands.client import expect
+from tests.commands.nodes import get
 
 STEP_SECONDS = 0.02  # of a producer, which writes `step` records each time
 # Small batches are synced in the journal, large ones in their segments.

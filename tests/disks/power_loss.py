@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """A node on a disk that forgets what was not synced, with clients that must not notice.
 
 usage: tests/disks/power_loss.py LOG_FOLDER [--seed N] [--defer]
@@ -17,15 +17,13 @@ import subprocess
 import sys
 import time
 
-sys.dont_write_bytecode = True
-TESTS = pathlib.Path(__file__).resolve().parents[1]
-sys.path[:0] = [str(TESTS / "clients"), str(TESTS / "commands")]
-
-from client import Client, end_on_sigterm, expect, run_checks
-from forgetful import Disk
-from load import DEFER, Group, LARGE, Producer, READ_SECONDS_MAX, SMALL, kcat, metric_sum
-from node import Node, NodeError
-from polling import wait_for
+from tests.commands.client import Client, end_on_sigterm, expect, run_checks
+from tests.disks.forgetful import Disk
+from tests.disks.load import (
+    DEFER, Group, LARGE, Producer, READ_SECONDS_MAX, SMALL, kcat, metric_sum,
+)
+from tests.lib.node import Node, NodeError
+from tests.lib.polling import wait_for
 
 LOSSES = 10
 LOAD_SECONDS = (0.2, 2)  # between a start and the next loss

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Runs an example on flights, and compares its results with what plain Python makes of the files.
 
 usage: tests/examples/flights.py LOG_FOLDER enrichment|analytics [OPTION_OF_THE_EXAMPLE...]
@@ -12,11 +12,9 @@ import shutil
 import subprocess
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(ROOT / "tests"))
+from tests.lib import ports
 
-import ports  # noqa: E402
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
 def load():

@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 import time
 
-from harness import WAIT_SECONDS_MAX, expect
+from tests.lib.harness import WAIT_SECONDS_MAX, expect
 
 
 def output_of(*command, text=""):

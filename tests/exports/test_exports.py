@@ -3,14 +3,12 @@
 import datetime
 import decimal
 import json
-import sys
 
-from harness import ROOT, expect, thorough
-
-sys.path.append(str(ROOT / "tests/registry"))
-
-import databases
-from registries import consume, expect_equal, expect_in, put, register, registry_cluster
+from tests.exports import databases
+from tests.lib.harness import expect, thorough
+from tests.registry.registries import (
+    consume, expect_equal, expect_in, put, register, registry_cluster,
+)
 
 NAMES = ["id", "note", "paid", "amount", "ratio", "placed", "day"]
 NOTES = ["Ann", "", None, " both ends ", " ", 'a,b;c|d\t"e"', "one\r\ntwo\nthree\rfour", "Zoë €",

@@ -9,8 +9,8 @@ import socket
 import subprocess
 import sys
 
-from harness import ROOT, Cluster, expect
-import ports
+from tests.lib import ports
+from tests.lib.harness import ROOT, Cluster, expect
 
 NDJSON = "application/x-ndjson"
 

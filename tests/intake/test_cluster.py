@@ -4,13 +4,12 @@ import base64
 import json
 import os
 import ssl
-import sys
 
-from harness import ROOT, expect, guards
-from senders import dial, entries, expect_refusal, post, records, syslog_cluster, with_syslog
-
-sys.path.insert(0, str(ROOT / "tests" / "security"))
-from authority import TlsCluster  # noqa: E402
+from tests.intake.senders import (
+    dial, entries, expect_refusal, post, records, syslog_cluster, with_syslog,
+)
+from tests.lib.authority import TlsCluster
+from tests.lib.harness import expect, guards
 
 
 @guards("crash")

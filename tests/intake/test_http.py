@@ -7,8 +7,10 @@ import socket
 import subprocess
 import time
 
-from harness import WAIT_SECONDS_MAX, Cluster, expect, guards
-from senders import NDJSON, entries, expect_refusal, opentelemetry_python, post, records
+from tests.intake.senders import (
+    NDJSON, entries, expect_refusal, opentelemetry_python, post, records,
+)
+from tests.lib.harness import WAIT_SECONDS_MAX, Cluster, expect, guards
 
 RECORDS = "/v1/topics/t/records"
 EXPORTER = """

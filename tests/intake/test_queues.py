@@ -5,8 +5,8 @@ import contextlib
 import json
 import socket
 
-from harness import WAIT_SECONDS_MAX, Cluster, CommandError, expect
-from senders import entries, post
+from tests.intake.senders import entries, post
+from tests.lib.harness import WAIT_SECONDS_MAX, Cluster, CommandError, expect
 
 METRICS_REQUESTS_MAX = 60  # of one address
 

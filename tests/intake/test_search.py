@@ -3,8 +3,8 @@
 import json
 import time
 
-from harness import expect
-from senders import dial, entries, post, records, syslog_cluster
+from tests.intake.senders import dial, entries, post, records, syslog_cluster
+from tests.lib.harness import expect
 
 TRACE = "java.io.IOException: no card\n\tat Pay.run(Pay.java:7)"
 

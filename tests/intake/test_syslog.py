@@ -8,8 +8,8 @@ import signal
 import socket
 import subprocess
 
-from harness import MOLDAU, WAIT_SECONDS_MAX, expect
-from senders import dial, entries, post, rsyslog, syslog_cluster
+from tests.intake.senders import dial, entries, post, rsyslog, syslog_cluster
+from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, expect
 
 WRITTEN = 'moldau_intake_records_total{source="syslog"}'
 

@@ -8,10 +8,9 @@ import subprocess
 import sys
 import time
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent))
+from tests.lib import ports
 
-import ports  # noqa: E402
+HERE = pathlib.Path(__file__).resolve().parent
 
 CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg"  # start.sh's
 # Instead of brief.jvm's plain logger: tools change a broker's loggers, and print through theirs.

@@ -3,17 +3,13 @@
 import contextlib
 import os
 import struct
-import sys
 from unittest import mock
 
-from gss import Initiator
-from harness import ROOT, expect
-from kdc import SERVICES, Kdc, jaas
-from node import Node, ports
-
-sys.path += [str(ROOT / "tests/sasl"), str(ROOT / "tests/balancers")]
-
-from raw import AUTHENTICATE, CREATE_TOKEN, Connection, RefusedError, blob
+from tests.kerberos.gss import Initiator
+from tests.lib.harness import expect
+from tests.lib.kdc import SERVICES, Kdc, jaas
+from tests.lib.node import Node, ports
+from tests.sasl.raw import AUTHENTICATE, CREATE_TOKEN, Connection, RefusedError, blob
 
 NO_LAYER = b"\1\0\0\0"
 RULES = "sasl.kerberos.principal.to.local.rules"

@@ -5,14 +5,14 @@ import pathlib
 import subprocess
 import sys
 
-from accepting import NO_LAYER, RULES, Login, kerberos_node, realm, tickets, user_at
-from balancers import Edge, Haproxy, add_listener, moldau, wait_until, write_properties
-from gss import Initiator
-from harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards
-from kdc import REALM, SERVICES, jaas
-from place import refusal
-import ports
-from raw import ClosedError
+from tests.kerberos.accepting import NO_LAYER, RULES, Login, kerberos_node, realm, tickets, user_at
+from tests.kerberos.gss import Initiator
+from tests.lib import ports
+from tests.lib.balancers import Edge, Haproxy, add_listener, moldau, wait_until, write_properties
+from tests.lib.harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards
+from tests.lib.kdc import REALM, SERVICES, jaas
+from tests.sasl.place import refusal
+from tests.sasl.raw import ClosedError
 
 HERE = pathlib.Path(__file__).resolve().parent
 NO_KEY = "no key in the listener's keytab fits"

@@ -2,17 +2,13 @@
 
 import os
 import re
-import sys
 import time
 from unittest import mock
 
-from accepting import realm
-from harness import PATIENT_QUERY_SECONDS, ROOT, Cluster, expect
-from kdc import LOGIN_MODULE, REALM, SERVICES, Kdc, jaas
-
-sys.path.append(str(ROOT / "tests/balancers"))
-
-from balancers import Edge, add_listener, moldau, write_properties
+from tests.kerberos.accepting import realm
+from tests.lib.balancers import Edge, add_listener, moldau, write_properties
+from tests.lib.harness import PATIENT_QUERY_SECONDS, Cluster, expect
+from tests.lib.kdc import LOGIN_MODULE, REALM, SERVICES, Kdc, jaas
 
 NODE = SERVICES[0]
 BY_CACHE = ("--sasl-mechanism", "GSSAPI")

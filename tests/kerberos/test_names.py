@@ -3,10 +3,10 @@
 import itertools
 import subprocess
 
-from accepting import RULES, kerberos_node, realm, tickets, user_at
-from balancers import moldau
-from harness import ROOT, WAIT_SECONDS_MAX, expect, guards
-from kdc import REALM, SERVICES
+from tests.kerberos.accepting import RULES, kerberos_node, realm, tickets, user_at
+from tests.lib.balancers import moldau
+from tests.lib.harness import ROOT, WAIT_SECONDS_MAX, expect, guards
+from tests.lib.kdc import REALM, SERVICES
 
 USERS = ("anna", "App.Billing-7", "kafka/node1.example.com", "Anna/admin", "a/b/c", "PC1$",
          "Žofie-Weiß")

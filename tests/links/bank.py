@@ -12,9 +12,9 @@ import re
 import subprocess
 import time
 
-from harness import ROOT, CommandError, expect
-from regions import Region, balancers, free_ports
-from supervisor import Client, Supervisor
+from tests.lib.harness import ROOT, CommandError, expect
+from tests.lib.regions import Region, balancers, free_ports
+from tests.lib.supervisor import Client, Supervisor
 
 TOPICS = ("transfers", "entries", "statements")
 LINKED = "[a-z][^.]*"  # no side topics

@@ -6,17 +6,13 @@ import os
 import pathlib
 import re
 import subprocess
-import sys
 
-from harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, CommandError, expect
-from regions import Region, balancers, free_ports
-from supervisor import Supervisor
-from tallies import Tallies
-
-sys.path += [str(ROOT / "tests" / folder) for folder in ("manual", "security")]
-
-from authority import Authority
-from pages import block_with, read_blocks
+from tests.lib.authority import Authority
+from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, CommandError, expect
+from tests.lib.regions import Region, balancers, free_ports
+from tests.lib.supervisor import Supervisor
+from tests.links.tallies import Tallies
+from tests.manual.pages import block_with, read_blocks
 
 # The administrator and the nodes use the listener without logins.
 SETTINGS = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

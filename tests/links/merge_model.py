@@ -4,7 +4,7 @@ import collections
 import dataclasses
 import time
 
-from harness import expect
+from tests.lib.harness import expect
 
 PARTITIONS = 2
 

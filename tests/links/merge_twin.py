@@ -8,9 +8,9 @@ import json
 import random
 import time
 
-from harness import expect
-from merge_model import PARTITIONS, TopicModel, Write, number_of
-from regions import Region, merge_all, wait_until_merged
+from tests.lib.harness import expect
+from tests.lib.regions import Region, merge_all, wait_until_merged
+from tests.links.merge_model import PARTITIONS, TopicModel, Write, number_of
 
 RETENTION_SECONDS = 4
 UNIONS = {"chat": [], "moves": [f"retention.ms={RETENTION_SECONDS * 1000}", "segment.ms=500"]}

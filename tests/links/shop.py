@@ -10,9 +10,9 @@ import json
 import shutil
 import urllib.request
 
-from bank import JAVA, BankClient
-from harness import ROOT, WAIT_SECONDS_MAX, CommandError, expect
-from regions import free_ports
+from tests.lib.harness import ROOT, WAIT_SECONDS_MAX, CommandError, expect
+from tests.lib.regions import free_ports
+from tests.links.bank import JAVA, BankClient
 
 USER, PASSWORD = "shop", "secret-of-shop"
 LEDGERS = ("ledger.debits", "ledger.credits")

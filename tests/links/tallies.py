@@ -7,8 +7,8 @@ import collections
 import itertools
 import shutil
 
-from bank import JAVA, BankClient
-from harness import WAIT_SECONDS_MAX, expect
+from tests.lib.harness import WAIT_SECONDS_MAX, expect
+from tests.links.bank import JAVA, BankClient
 
 AT_LEAST_ONCE, EXACTLY_ONCE = GUARANTEES = ("at_least_once", "exactly_once_v2")
 

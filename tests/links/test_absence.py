@@ -3,9 +3,9 @@
 import contextlib
 import subprocess
 
-from harness import MOLDAU, expect, guards
-from regions import Region
-from test_continuity import EAGER, EAGER_TABLE, KEYED, back_up, restore, stops
+from tests.lib.harness import MOLDAU, expect, guards
+from tests.lib.regions import Region
+from tests.links.test_continuity import EAGER, EAGER_TABLE, KEYED, back_up, restore, stops
 
 COMMITTED = ("--isolation", "read_committed")
 

@@ -2,13 +2,13 @@
 
 import re
 
-from bank import JAVA, TwoRegions
-from cut_wire import Transactions
-from harness import expect, guards, thorough
-from regions import Region
-from test_intent import link_both_ways
-from test_promotion import switchover
-from test_standby import ALL, Guarded
+from tests.cluster.cut_wire import Transactions
+from tests.lib.harness import expect, guards, thorough
+from tests.lib.regions import Region
+from tests.links.bank import JAVA, TwoRegions
+from tests.links.test_intent import link_both_ways
+from tests.links.test_promotion import switchover
+from tests.links.test_standby import ALL, Guarded
 
 
 @guards("one-writer")

@@ -1,8 +1,10 @@
 """Balancing in clusters that a link joins."""
 
-from balanced import SETTINGS, STANDING_MOVES, TOPIC, set_balance, wait_for_state, write_batches
-from harness import expect, guards
-from regions import Region, numbered
+from tests.cluster.balanced import (
+    SETTINGS, STANDING_MOVES, TOPIC, set_balance, wait_for_state, write_batches,
+)
+from tests.lib.harness import expect, guards
+from tests.lib.regions import Region, numbered
 
 
 @guards("links", "moves")

@@ -2,9 +2,9 @@
 
 import subprocess
 
-from bank import JAVA, Bank, TwoRegions
-from harness import ROOT, WAIT_SECONDS_MAX, expect, guards, thorough
-from regions import free_ports, numbered
+from tests.lib.harness import ROOT, WAIT_SECONDS_MAX, expect, guards, thorough
+from tests.lib.regions import free_ports, numbered
+from tests.links.bank import JAVA, Bank, TwoRegions
 
 
 def lose_a_region(bank, turns_first=False):

@@ -1,18 +1,14 @@
 """What belongs to topics beside their records: share groups, settings, groups that are hidden."""
 
 import json
-import sys
 
-from harness import expect, guards
-from regions import ROOT, Region, free_ports
-from test_absence import EAGER
-from test_cut import hold_the_cut, wait_for_committed
-from test_promotion import fill, named, reset
-
-sys.path.append(str(ROOT / "tests/queues"))
-
-from accounts import Accounts
-from workers import SETTINGS
+from tests.lib.harness import expect, guards
+from tests.lib.regions import Region, free_ports
+from tests.links.test_absence import EAGER
+from tests.links.test_cut import hold_the_cut, wait_for_committed
+from tests.links.test_promotion import fill, named, reset
+from tests.queues.accounts import Accounts
+from tests.queues.workers import SETTINGS
 
 SHARES = {"share.coordinator.state.topic.num.partitions": 1,
           "share.coordinator.state.topic.replication.factor": 1,

@@ -2,9 +2,9 @@
 
 import shutil
 
-from harness import expect, guards
-from regions import Region, merge_all, wait_until_merged
-from test_unreadable import replace_in_metadata
+from tests.lib.harness import expect, guards
+from tests.lib.regions import Region, merge_all, wait_until_merged
+from tests.links.test_unreadable import replace_in_metadata
 
 KEYED = ("-K", ":")
 TABLE = ("-c", "cleanup.policy=compact")

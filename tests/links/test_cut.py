@@ -5,9 +5,9 @@ import json
 import signal
 import subprocess
 
-from cut_wire import Transactions
-from harness import MOLDAU, expect, guards
-from regions import Region
+from tests.cluster.cut_wire import Transactions
+from tests.lib.harness import MOLDAU, expect, guards
+from tests.lib.regions import Region
 
 COMMITTED = ("--isolation", "read_committed")
 JOB = ("sql", "--into", "invoices", "--group", "billing", "SELECT key, value FROM orders")

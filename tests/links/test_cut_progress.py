@@ -4,13 +4,15 @@ import contextlib
 import os
 import time
 
-from cut_wire import Transactions
-from harness import expect, guards, thorough
-from regions import Region
-from test_continuity import EAGER, EAGER_TABLE, KEYED, restart
-from test_cut import (COMMITTED, begin, bill_beyond_the_cut, expect_one_invoice_each, fail_over,
-                      hold_the_cut, wait_for_committed)
-from test_promotion import fill, reset, wait_for_offset
+from tests.cluster.cut_wire import Transactions
+from tests.lib.harness import expect, guards, thorough
+from tests.lib.regions import Region
+from tests.links.test_continuity import EAGER, EAGER_TABLE, KEYED, restart
+from tests.links.test_cut import (
+    COMMITTED, begin, bill_beyond_the_cut, expect_one_invoice_each, fail_over, hold_the_cut,
+    wait_for_committed,
+)
+from tests.links.test_promotion import fill, reset, wait_for_offset
 
 OFTEN = {"log.retention.check.interval.ms": 100, "log.initial.task.delay.ms": 0}
 SELDOM = {"log.initial.task.delay.ms": 3_600_000, "log.cleaner.backoff.ms": 3_600_000}

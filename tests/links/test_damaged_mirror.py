@@ -1,7 +1,7 @@
 """A mirror has lost a record that its source still has."""
 
-from harness import expect, guards
-from regions import Region
+from tests.lib.harness import expect, guards
+from tests.lib.regions import Region
 
 
 @guards("different-damage")

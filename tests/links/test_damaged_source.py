@@ -1,7 +1,7 @@
 """The source's leader has lost a record, and the replica that has it is down."""
 
-from harness import expect, guards
-from regions import Region
+from tests.lib.harness import expect, guards
+from tests.lib.regions import Region
 
 
 @guards("different-damage")

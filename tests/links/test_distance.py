@@ -4,15 +4,11 @@ tests/bench/distance measures the rates."""
 import pathlib
 import socket
 import struct
-import sys
 import time
 
-from harness import ROOT, expect, guards
-from regions import Region, balancers, free_ports
-
-sys.path.append(str(ROOT / "tests" / "bench"))
-
-from delay_relay import DelayRelay
+from tests.bench.delay_relay import DelayRelay
+from tests.lib.harness import expect, guards
+from tests.lib.regions import Region, balancers, free_ports
 
 
 def wait_until_quiet(region, relay, bytes_a_second):

@@ -1,8 +1,8 @@
 """The manual's recipes in a row, under Streams, Connect and a consumer with a pattern."""
 
-from drill import run_drill
-from harness import guards
-from shop import Shop
+from tests.lib.harness import guards
+from tests.links.drill import run_drill
+from tests.links.shop import Shop
 
 
 @guards("links", "access", "running-clients")

@@ -1,8 +1,8 @@
 """Each cluster erases its own copy, and a mirror does so with the tombstones of its source."""
 
-from erasing import COMPACTED, erase, holders, remains, secret
-from harness import expect, guards
-from regions import Region
+from tests.cluster.erasing import COMPACTED, erase, holders, remains, secret
+from tests.lib.harness import expect, guards
+from tests.lib.regions import Region
 
 SETTINGS = {"moldau.journal.bytes": 4 << 20, "moldau.disk.reserve.bytes": 1 << 20}
 

@@ -3,8 +3,8 @@
 import contextlib
 import subprocess
 
-from harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards
-from regions import Region
+from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards
+from tests.lib.regions import Region
 
 
 @contextlib.contextmanager

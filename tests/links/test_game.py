@@ -3,8 +3,8 @@
 import os
 import subprocess
 
-from harness import WAIT_SECONDS_MAX, expect, guards
-from regions import ROOT, free_ports
+from tests.lib.harness import WAIT_SECONDS_MAX, expect, guards
+from tests.lib.regions import ROOT, free_ports
 
 
 @guards("links", "queue")

@@ -2,14 +2,14 @@
 
 import random
 
-from cut_wire import Transactions
-from harness import expect, guards
-from regions import Region, merge_all, wait_until_merged
-from test_continuity import earliest, names, ranges, stops
-from test_cut import COMMITTED, begin, fail_over, hold_the_cut, wait_for_committed
-from test_cut_progress import OFTEN, SELDOM
-from test_producers import Producer, settled
-from test_promotion import reset, wait_for_offset
+from tests.cluster.cut_wire import Transactions
+from tests.lib.harness import expect, guards
+from tests.lib.regions import Region, merge_all, wait_until_merged
+from tests.links.test_continuity import earliest, names, ranges, stops
+from tests.links.test_cut import COMMITTED, begin, fail_over, hold_the_cut, wait_for_committed
+from tests.links.test_cut_progress import OFTEN, SELDOM
+from tests.links.test_producers import Producer, settled
+from tests.links.test_promotion import reset, wait_for_offset
 
 TOTALS = "shop-totals-repartition"
 MONTH_MS = 30 * 24 * 3600 * 1000

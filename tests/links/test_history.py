@@ -1,10 +1,10 @@
 """A link takes no record twice, and nothing old, from a cluster that has gone back or forked."""
 
-from harness import expect, guards
-from regions import Region, merge_all, numbered, wait_until_merged
-from test_continuity import EAGER, KEYED, back_up, earliest, names, restart, restore
-from test_producers import NONE, Producer, same
-from test_standby import Guarded, pass_marker
+from tests.lib.harness import expect, guards
+from tests.lib.regions import Region, merge_all, numbered, wait_until_merged
+from tests.links.test_continuity import EAGER, KEYED, back_up, earliest, names, restart, restore
+from tests.links.test_producers import NONE, Producer, same
+from tests.links.test_standby import Guarded, pass_marker
 
 
 def ends_with(region, topic, last, values):

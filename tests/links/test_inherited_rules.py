@@ -1,8 +1,8 @@
 """What Moldau derives from a topic inherits its residency rule, and no rule is lifted unnoticed."""
 
-from harness import expect, guards
-from regions import Region, merge_all, wait_until_merged
-from test_tables import Running, diverge
+from tests.lib.harness import expect, guards
+from tests.lib.regions import Region, merge_all, wait_until_merged
+from tests.links.test_tables import Running, diverge
 
 AUTO = {"auto.create.topics.enable": "true"}
 

@@ -2,9 +2,9 @@
 
 import os
 
-from harness import expect, guards
-from regions import Region
-from test_incomplete_lists import OPEN_ACLS, deny
+from tests.cluster.test_incomplete_lists import OPEN_ACLS, deny
+from tests.lib.harness import expect, guards
+from tests.lib.regions import Region
 
 
 def link_both_ways(eu, us):

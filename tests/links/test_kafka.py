@@ -4,10 +4,10 @@ import contextlib
 import pathlib
 import types
 
-import verifiable
-from harness import expect, guards, kafka_tool
-from regions import Region, balancers, free_ports, pair
-from supervisor import Supervisor
+from tests.cluster import verifiable
+from tests.lib.harness import expect, guards, kafka_tool
+from tests.lib.regions import Region, balancers, free_ports, pair
+from tests.lib.supervisor import Supervisor
 
 
 @guards("links")

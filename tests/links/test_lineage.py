@@ -1,7 +1,7 @@
 """Who writes a topic after promotions, deletions and changes of a link; merges of a standby."""
 
-from harness import expect, guards
-from regions import Region, merge_all, wait_until_merged
+from tests.lib.harness import expect, guards
+from tests.lib.regions import Region, merge_all, wait_until_merged
 
 
 def refuses_writes(region, topic, saying):

@@ -2,9 +2,9 @@
 
 import collections
 
-from harness import expect, guards
-from regions import Region, merge_all, numbered, wait_until_merged
-from test_clocks import give_own_clock
+from tests.cluster.test_clocks import give_own_clock
+from tests.lib.harness import expect, guards
+from tests.lib.regions import Region, merge_all, numbered, wait_until_merged
 
 KEYED = ("-K", ":", "--null")
 TABLE = ("--config", "cleanup.policy=compact")

@@ -1,8 +1,8 @@
 """The manual's steps for merged topics, with the program's defaults."""
 
-from harness import expect, guards
-from regions import Region, merge_all, numbered, wait_until_merged
-from test_verify import KEYED, TABLE, verified
+from tests.lib.harness import expect, guards
+from tests.lib.regions import Region, merge_all, numbered, wait_until_merged
+from tests.links.test_verify import KEYED, TABLE, verified
 
 
 def plain(folder, name):

@@ -2,8 +2,8 @@
 
 import os
 
-from harness import guards, thorough
-from merge_twin import search
+from tests.lib.harness import guards, thorough
+from tests.links.merge_twin import search
 
 
 @guards("links")

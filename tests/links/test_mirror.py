@@ -2,8 +2,8 @@
 
 import subprocess
 
-from harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards
-from regions import Region, balancers, free_ports, numbered
+from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards
+from tests.lib.regions import Region, balancers, free_ports, numbered
 
 KEYED = ("-K", ":")
 

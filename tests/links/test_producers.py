@@ -3,9 +3,9 @@
 import concurrent.futures
 import contextlib
 
-from harness import expect, guards
-from regions import Region
-from share_wire import ask, batch
+from tests.cluster.share_wire import ask, batch
+from tests.lib.harness import expect, guards
+from tests.lib.regions import Region
 
 NONE, NOT_ENOUGH_REPLICAS, INVALID_TXN_STATE, UNKNOWN_PRODUCER, ABORTABLE = 0, 19, 48, 59, 120
 UNKNOWN_MEMBER, OUT_OF_ORDER, INVALID_MAPPING, FENCED, UNSTABLE = 25, 45, 49, 90, 88

@@ -1,20 +1,15 @@
 """What a switchover and a failover check, wait for, carry over and claim."""
 
 import contextlib
-import importlib.util
 import json
 import pathlib
 import struct
 import subprocess
 
-from harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, expect, guards, kafka_tool
-from regions import Region, free_ports, pair
-from test_failback import member
-
-# Other folders of tests have a module of this name too.
-SPEC = importlib.util.spec_from_file_location("sasl_raw", ROOT / "tests" / "sasl" / "raw.py")
-raw = importlib.util.module_from_spec(SPEC)
-SPEC.loader.exec_module(raw)
+from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards, kafka_tool
+from tests.lib.regions import Region, free_ports, pair
+from tests.links.test_failback import member
+from tests.sasl import raw
 
 FIND_COORDINATOR, INIT_PRODUCER_ID, ADD_OFFSETS, END_TXN, TXN_OFFSET_COMMIT = 10, 22, 25, 26, 28
 

@@ -1,9 +1,9 @@
 """A link adds protection to a mirror and never takes any away, and no promotion loses a record."""
 
-from harness import expect
-from regions import Region, merge_all, wait_until_merged
-from test_failback import member
-from test_tables import COMPACT, diverge
+from tests.lib.harness import expect
+from tests.lib.regions import Region, merge_all, wait_until_merged
+from tests.links.test_failback import member
+from tests.links.test_tables import COMPACT, diverge
 
 HOLDS, MINIMUM, LOCK = (f"moldau.retention.{key}" for key in ("holds", "min.ms", "lock"))
 STAMPED = "message.timestamp.type=LogAppendTime"

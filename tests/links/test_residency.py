@@ -2,8 +2,8 @@
 
 import json
 
-from harness import expect, guards
-from regions import Region, balancers
+from tests.lib.harness import expect, guards
+from tests.lib.regions import Region, balancers
 
 IN_EU = ("--config", "moldau.residency=eu,uk")
 RULE = "moldau.residency=eu,uk of topic patients"

@@ -1,8 +1,8 @@
 """A table fails back although its writer was restored, and the mirror never noticed."""
 
-from harness import expect, guards
-from regions import Region, numbered
-from test_continuity import EAGER, KEYED, TABLE, back_up, names, restore
+from tests.lib.harness import expect, guards
+from tests.lib.regions import Region, numbered
+from tests.links.test_continuity import EAGER, KEYED, TABLE, back_up, names, restore
 
 
 def saved(region, link, topic):

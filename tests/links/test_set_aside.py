@@ -2,11 +2,11 @@
 
 import json
 
-from cut_wire import Transactions
-from harness import expect, guards
-from regions import Region
-from share_wire import ask
-from test_standby import Guarded
+from tests.cluster.cut_wire import Transactions
+from tests.cluster.share_wire import ask
+from tests.lib.harness import expect, guards
+from tests.lib.regions import Region
+from tests.links.test_standby import Guarded
 
 
 def listed(region):

@@ -7,8 +7,8 @@ import os
 import pathlib
 import types
 
-from harness import expect, guards, kafka_tool
-from regions import Region, balancers, free_ports, numbered, pair
+from tests.lib.harness import expect, guards, kafka_tool
+from tests.lib.regions import Region, balancers, free_ports, numbered, pair
 
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 ALL = ("--copy", "acls,quotas,users")

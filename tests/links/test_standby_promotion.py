@@ -2,8 +2,8 @@
 
 import json
 
-from harness import expect, guards
-from test_standby import ALL, Guarded, pass_marker
+from tests.lib.harness import expect, guards
+from tests.links.test_standby import ALL, Guarded, pass_marker
 
 
 def set_up_anew(cluster):

@@ -2,10 +2,10 @@
 
 import contextlib
 
-from harness import expect, thorough
-from regions import Region
-from supervisor import Supervisor
-from tallies import GUARANTEES, Tallies
+from tests.lib.harness import expect, thorough
+from tests.lib.regions import Region
+from tests.lib.supervisor import Supervisor
+from tests.links.tallies import GUARANTEES, Tallies
 
 REHEARSAL = "__rehearsal."
 

@@ -5,9 +5,9 @@ import json
 import signal
 import subprocess
 
-from harness import MOLDAU, expect, guards
-from regions import Region
-from test_failback import member
+from tests.lib.harness import MOLDAU, expect, guards
+from tests.lib.regions import Region
+from tests.links.test_failback import member
 
 COMPACT = ("--config", "cleanup.policy=compact")
 INDEXED = (*COMPACT, "--config", "moldau.lookup=true")

@@ -5,12 +5,12 @@ import json
 import os
 import time
 
-from harness import expect, guards
-from outcomes import Inconclusive
-from regions import Region
-from test_cut import open_transaction
-from test_incomplete_lists import OPEN_ACLS, deny
-from test_promotion import offset_in_transaction
+from tests.cluster.test_incomplete_lists import OPEN_ACLS, deny
+from tests.lib.harness import expect, guards
+from tests.lib.outcomes import Inconclusive
+from tests.lib.regions import Region
+from tests.links.test_cut import open_transaction
+from tests.links.test_promotion import offset_in_transaction
 
 AUTO_CREATES = {"auto.create.topics.enable": "true"}
 

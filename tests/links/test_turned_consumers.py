@@ -4,10 +4,10 @@ import contextlib
 import struct
 import subprocess
 
-from harness import MOLDAU, expect, guards
-from regions import Region, balancers, numbered
-from share_wire import Connection, ask
-from test_continuity import back_up, restore, stops
+from tests.cluster.share_wire import Connection, ask
+from tests.lib.harness import MOLDAU, expect, guards
+from tests.lib.regions import Region, balancers, numbered
+from tests.links.test_continuity import back_up, restore, stops
 
 OUT_OF_RANGE, NOT_AVAILABLE = 1, 78
 OPEN_END = 2**63 - 1

@@ -5,8 +5,8 @@ TWIN_SEEDS="7 12" chooses the seeds of the first test.
 
 import os
 
-from harness import Failure, expect, guards, thorough
-from twin_operator import Operator
+from tests.lib.harness import Failure, expect, guards, thorough
+from tests.links.twin_operator import Operator
 
 # They trim before the way back, ask the passive cluster for a new topic, delete a diverged topic
 # and another one only at the writer, and give the standby other defaults.

@@ -1,15 +1,11 @@
 """A topic whose stored state of links cannot be read."""
 
 import re
-import sys
 
-from harness import expect, guards, thorough
-from regions import ROOT, Region, segments
-from test_cut import wait_for_committed
-
-sys.path.append(str(ROOT / "tests/kafka/directory"))
-
-from journal import crc32c
+from tests.kafka.directory.journal import crc32c
+from tests.lib.harness import expect, guards, thorough
+from tests.lib.regions import Region, segments
+from tests.links.test_cut import wait_for_committed
 
 CHECKSUM_AT = slice(17, 21)
 # An unknown tag fills it.

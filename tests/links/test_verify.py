@@ -5,9 +5,9 @@ import itertools
 import json
 import shutil
 
-from cut_wire import Transactions
-from harness import expect, guards
-from regions import Region, merge_all, numbered, wait_until_merged
+from tests.cluster.cut_wire import Transactions
+from tests.lib.harness import expect, guards
+from tests.lib.regions import Region, merge_all, numbered, wait_until_merged
 
 KEYED = ("-K", ":", "--null")
 TABLE = ("--config", "cleanup.policy=compact")

@@ -8,8 +8,8 @@ import contextlib
 import json
 import re
 
-from harness import CommandError, expect
-from test_standby import ALL, Guarded
+from tests.lib.harness import CommandError, expect
+from tests.links.test_standby import ALL, Guarded
 
 GROUPS = ("billing", "audit")
 # Nobody deletes this topic, so that a link always has something to promote.

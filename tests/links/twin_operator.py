@@ -7,8 +7,8 @@ import contextlib
 import itertools
 import random
 
-from share_wire import ask
-from twin import GROUPS, ORDERS, OWN_SETTINGS, Twins
+from tests.cluster.share_wire import ask
+from tests.links.twin import GROUPS, ORDERS, OWN_SETTINGS, Twins
 
 NAMES = ("invoices", "prices", "clicks")
 USERS = ("ann", "bob")

@@ -11,10 +11,10 @@ import shutil
 import signal
 import subprocess
 
-from harness import MOLDAU, WAIT_SECONDS_MAX, Failure, expect
-from machines import MemoryDisk, Network
-from pages import Block, output_of
-from polling import wait_for
+from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, Failure, expect
+from tests.lib.polling import wait_for
+from tests.manual.pages import Block, output_of
+from tests.network.machines import MemoryDisk, Network
 
 
 def relocated(text):

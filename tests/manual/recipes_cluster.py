@@ -3,9 +3,9 @@
 import re
 import signal
 
-from harness import expect
-from hosts import eventually, expect_equal
-from pages import CLUSTER, section
+from tests.lib.harness import expect
+from tests.manual.hosts import eventually, expect_equal
+from tests.manual.pages import CLUSTER, section
 
 ORDERS = sorted(str(number) for number in range(1, 61))
 

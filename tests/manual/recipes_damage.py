@@ -3,17 +3,13 @@
 import shutil
 import signal
 
-from harness import expect
-from hosts import eventually, expect_equal
-from pages import DISKS, RECOVERY, block_with, section
-from recipes_cluster import (
-    expect_whole,
-    replicas,
-    start_three_machines,
-    start_together,
-    write_orders,
+from tests.lib import segments
+from tests.lib.harness import expect
+from tests.manual.hosts import eventually, expect_equal
+from tests.manual.pages import DISKS, RECOVERY, block_with, section
+from tests.manual.recipes_cluster import (
+    expect_whole, replicas, start_three_machines, start_together, write_orders,
 )
-import segments
 
 DATA, FIRST_SEGMENT = "/var/lib/moldau", f"{0:020}.log"
 BATCH_HEADER_BYTES = 61

@@ -2,8 +2,8 @@
 
 import json
 
-from hosts import expect_equal
-from pages import block_with, section
+from tests.manual.hosts import expect_equal
+from tests.manual.pages import block_with, section
 
 
 def recipe_schemas_and_records(site):

@@ -5,10 +5,10 @@ import shutil
 import signal
 import subprocess
 
-from harness import kafka_tool
-from hosts import eventually, expect_equal
-from pages import DISKS, RECOVERY, output_of, section
-from recipes_cluster import expect_whole, start_three_machines, write_orders
+from tests.lib.harness import kafka_tool
+from tests.manual.hosts import eventually, expect_equal
+from tests.manual.pages import DISKS, RECOVERY, output_of, section
+from tests.manual.recipes_cluster import expect_whole, start_three_machines, write_orders
 
 NO_LOG = "its metadata log is not in"
 

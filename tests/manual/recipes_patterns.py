@@ -2,8 +2,8 @@
 
 import json
 
-from hosts import eventually, expect_equal
-from pages import PATTERNS, section
+from tests.manual.hosts import eventually, expect_equal
+from tests.manual.pages import PATTERNS, section
 
 
 def pattern(heading):

@@ -5,17 +5,11 @@ import shutil
 import signal
 import subprocess
 
-from harness import expect
-from hosts import eventually, expect_equal, relocated
-from pages import CLUSTER, RECOVERY, block_with, section
-from recipes_cluster import (
-    ORDERS,
-    configured_host,
-    expect_whole,
-    replicas,
-    start_three_machines,
-    start_together,
-    stop_all,
+from tests.lib.harness import expect
+from tests.manual.hosts import eventually, expect_equal, relocated
+from tests.manual.pages import CLUSTER, RECOVERY, block_with, section
+from tests.manual.recipes_cluster import (
+    ORDERS, configured_host, expect_whole, replicas, start_three_machines, start_together, stop_all,
     write_orders,
 )
 

@@ -2,15 +2,10 @@
 
 import re
 
-from hosts import eventually, expect_equal
-from pages import CLUSTER, RECOVERY, section
-from recipes_cluster import (
-    ORDERS,
-    expect_whole,
-    start_three_machines,
-    start_together,
-    stop_all,
-    write_orders,
+from tests.manual.hosts import eventually, expect_equal
+from tests.manual.pages import CLUSTER, RECOVERY, section
+from tests.manual.recipes_cluster import (
+    ORDERS, expect_whole, start_three_machines, start_together, stop_all, write_orders,
 )
 
 STANDBY = "standby.example.com"

@@ -2,10 +2,10 @@
 
 import re
 
-from harness import expect
-from hosts import eventually, expect_equal
-from pages import SECURITY, section
-from recipes_cluster import ORDERS, start_three_machines, write_orders
+from tests.lib.harness import expect
+from tests.manual.hosts import eventually, expect_equal
+from tests.manual.pages import SECURITY, section
+from tests.manual.recipes_cluster import ORDERS, start_three_machines, write_orders
 
 FOLDER = "/etc/moldau/security"
 

@@ -5,10 +5,10 @@ import os
 import pathlib
 import shlex
 
-from harness import MOLDAU, expect
-from hosts import eventually, expect_equal
-from pages import UPGRADE, section
-from recipes_cluster import configured_host, expect_whole, start_together, write_orders
+from tests.lib.harness import MOLDAU, expect
+from tests.manual.hosts import eventually, expect_equal
+from tests.manual.pages import UPGRADE, section
+from tests.manual.recipes_cluster import configured_host, expect_whole, start_together, write_orders
 
 OLD_LEVELS = "--release-version 4.3 --feature share.version=0 --feature streams.version=0"
 

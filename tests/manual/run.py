@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Runs the manual's blocks as written, each recipe on a private network of its own, and checks
 what the page promises. MOLDAU=PATH chooses the binary."""
 
@@ -12,23 +12,13 @@ import subprocess
 import sys
 import time
 
-sys.dont_write_bytecode = True
-TESTS = pathlib.Path(__file__).resolve().parents[1]
-sys.path += [str(TESTS / folder) for folder in ("", "cluster", "network")]
-
-import pages
-import recipes_cluster
-import recipes_damage
-import recipes_data
-import recipes_disks
-import recipes_patterns
-import recipes_recovery
-import recipes_region
-import recipes_security
-import recipes_upgrade
-from hosts import Site
-from isolation import ISOLATED, why_forbidden
-from machines import MemoryDisk
+from tests.manual import (
+    pages, recipes_cluster, recipes_damage, recipes_data, recipes_disks, recipes_patterns,
+    recipes_recovery, recipes_region, recipes_security, recipes_upgrade,
+)
+from tests.manual.hosts import Site
+from tests.network.isolation import ISOLATED, why_forbidden
+from tests.network.machines import MemoryDisk
 
 RECIPES = {name.removeprefix("recipe_"): recipe
            for module in (recipes_security, recipes_cluster, recipes_disks, recipes_damage,

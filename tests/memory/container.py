@@ -16,7 +16,7 @@ import socket
 import struct
 import threading
 
-from harness import Cluster, expect
+from tests.lib.harness import Cluster, expect
 
 LIMIT_MB = 256
 LIMIT = {"moldau.memory.limit.bytes": LIMIT_MB << 20}

@@ -7,9 +7,9 @@ import gzip
 import json
 import re
 
-from full_requests import REAL
-from harness import ROOT, expect
-from scales import MIB, PASSWORD, status_of
+from tests.lib.harness import ROOT, expect
+from tests.memory.full_requests import REAL
+from tests.memory.scales import MIB, PASSWORD, status_of
 
 # HTTP has one charge for all: 20 MiB for bodies and their records, and two documents at a time.
 BYTES_MAX = 56 * MIB

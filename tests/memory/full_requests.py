@@ -2,16 +2,12 @@
 
 import dataclasses
 import functools
-import pathlib
 import re
 import struct
-import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "kafka" / "refusals"))
-
-import container
-import messages
-from test_batches import plain_batch
+from tests.lib import messages
+from tests.memory import container
+from tests.memory.test_batches import plain_batch
 
 REQUESTS = {each.key: each for each in messages.parse_all(messages.SCHEMAS)
             if each.kind == "request"}

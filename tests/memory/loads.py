@@ -15,8 +15,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
-from container import DESCRIPTORS, Connection, array, frame, string
-from harness import Failure, expect
+from tests.lib.harness import Failure, expect
+from tests.memory.container import DESCRIPTORS, Connection, array, frame, string
 
 PRODUCE, FETCH, API_VERSIONS, DESCRIBE_CONFIGS = 0, 1, 18, 32
 TOPIC, PARTITIONS = "t", 8

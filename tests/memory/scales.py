@@ -8,15 +8,12 @@ import os
 import pathlib
 import re
 import ssl
-import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "balancers"))
-
-import ports
-from balancers import make_certificates, stores
-from container import LIMIT_MB, contained
-from full_requests import REAL, VALID, messages
-from harness import expect
+from tests.lib import ports
+from tests.lib.balancers import make_certificates, stores
+from tests.lib.harness import expect
+from tests.memory.container import LIMIT_MB, contained
+from tests.memory.full_requests import REAL, VALID, messages
 
 MIB = 1 << 20
 PARTITIONS = 100

@@ -5,8 +5,8 @@ import struct
 import time
 import urllib.request
 
-from container import Connection, array, contained, string
-from harness import expect
+from tests.lib.harness import expect
+from tests.memory.container import Connection, array, contained, string
 
 MESSAGE_TOO_LARGE = 10
 BLOCK = 1 << 17

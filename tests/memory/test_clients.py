@@ -4,21 +4,13 @@ import contextlib
 import select
 import struct
 
-import loads
-from container import Connection, array, contained, frame, string
-from harness import expect, thorough
-from test_batches import plain_batch
-from test_stored import (
-    NOT_AVAILABLE,
-    SETTINGS,
-    begin_transaction,
-    code,
-    connect,
-    fill_offsets,
-    first_heartbeat,
-    sized,
-    used,
-    write_to,
+from tests.lib.harness import expect, thorough
+from tests.memory import loads
+from tests.memory.container import Connection, array, contained, frame, string
+from tests.memory.test_batches import plain_batch
+from tests.memory.test_stored import (
+    NOT_AVAILABLE, SETTINGS, begin_transaction, code, connect, fill_offsets, first_heartbeat, sized,
+    used, write_to,
 )
 
 

@@ -6,11 +6,11 @@ import socket
 import struct
 from concurrent.futures import ThreadPoolExecutor
 
-import loads
-from container import Connection, array, frame, string
-from full_requests import MADE_UP, REAL, REPEATED, REQUESTS, Case, lists_of
-from harness import expect
-from scales import ADMIN, BYSTANDER, NOBODY, PARTITIONS, PASSWORD, on_scales
+from tests.lib.harness import expect
+from tests.memory import loads
+from tests.memory.container import Connection, array, frame, string
+from tests.memory.full_requests import MADE_UP, REAL, REPEATED, REQUESTS, Case, lists_of
+from tests.memory.scales import ADMIN, BYSTANDER, NOBODY, PARTITIONS, PASSWORD, on_scales
 
 FETCH, JOIN_GROUP, SASL_HANDSHAKE, DELETE_TOPICS, WRITE_TXN_MARKERS = 1, 11, 17, 20, 27
 SASL_AUTHENTICATE, SHARE_FETCH = 36, 78

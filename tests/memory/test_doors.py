@@ -3,23 +3,17 @@
 import contextlib
 import http.client
 import json
-import pathlib
 import ssl
 import subprocess
-import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "balancers"))
-
-import loads
-import ports
-import test_features
-import test_stored
-from balancers import Edge, add_listener, make_certificates, stores
-from container import LIMIT, Watch, anonymous_mb, contained, frame
-from harness import MOLDAU, Failure, expect, thorough
-from loads import PARTITIONS, TOPIC, Door, fill
+from tests.lib import ports
+from tests.lib.balancers import Edge, add_listener, make_certificates, stores
+from tests.lib.harness import MOLDAU, Failure, expect, thorough
+from tests.memory import loads, test_features, test_stored
+from tests.memory.container import LIMIT, Watch, anonymous_mb, contained, frame
+from tests.memory.loads import PARTITIONS, TOPIC, Door, fill
 
 KAFKA_DOORS = ("plain", "tls", "routed", "edge")
 LOADS = {**dict.fromkeys(KAFKA_DOORS, loads.KAFKA_LOADS),

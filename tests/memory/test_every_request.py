@@ -6,21 +6,13 @@ import contextlib
 import struct
 from concurrent.futures import ThreadPoolExecutor
 
-import full_calls
-from full_requests import (
-    ENTRIES_MAX,
-    FILLS,
-    LONG,
-    LONG_AROUND,
-    LONG_BESIDE,
-    REQUESTS,
-    Case,
-    Enveloped,
-    cases_of,
+from tests.lib.harness import Failure, expect, thorough
+from tests.memory import full_calls
+from tests.memory.full_requests import (
+    ENTRIES_MAX, FILLS, LONG, LONG_AROUND, LONG_BESIDE, REQUESTS, Case, Enveloped, cases_of,
     lists_of,
 )
-from harness import Failure, expect, thorough
-from scales import ADMIN, MIB, NOBODY, on_scales
+from tests.memory.scales import ADMIN, MIB, NOBODY, on_scales
 
 # The allocator's caches, and the buffers of logs and connections.
 UNCHARGED_BYTES = 8 * MIB

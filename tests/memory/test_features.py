@@ -1,20 +1,13 @@
 """The limits of key indexes, links, merged tables and the audit trail, driven to their ends."""
 
 import contextlib
-import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "links"))
-
-import loads
-import test_stored
-from container import LIMIT, Connection, Watch, array, contained, frame, string
-from harness import expect, guards, thorough
-from test_batches import plain_batch
-from test_stored import SETTINGS, code, write_to
-
-# Last, because it puts tests/cluster first on the path, which has another test_stored.py.
-from regions import Region  # isort: skip
+from tests.lib.harness import expect, guards, thorough
+from tests.lib.regions import Region
+from tests.memory import loads, test_stored
+from tests.memory.container import LIMIT, Connection, Watch, array, contained, frame, string
+from tests.memory.test_batches import plain_batch
+from tests.memory.test_stored import SETTINGS, code, write_to
 
 QUICK_DISK = {"moldau.log.sync": "os", "moldau.journal.bytes": 16 << 20}
 

@@ -4,12 +4,12 @@ import contextlib
 import dataclasses
 import struct
 
-import loads
-from container import array, contained, frame, string
-from full_requests import REAL, TEXT_MARK, VALID, frame_of, messages, numbered
-from harness import expect, thorough
-from scales import ADMIN, MIB, PARTITIONS, on_scales
-from test_batches import plain_batch, zstd_batch
+from tests.lib.harness import expect, thorough
+from tests.memory import loads
+from tests.memory.container import array, contained, frame, string
+from tests.memory.full_requests import REAL, TEXT_MARK, VALID, frame_of, messages, numbered
+from tests.memory.scales import ADMIN, MIB, PARTITIONS, on_scales
+from tests.memory.test_batches import plain_batch, zstd_batch
 
 LIST_OFFSETS, JOIN_GROUP = 2, 11
 COORDINATOR_NOT_AVAILABLE = 15

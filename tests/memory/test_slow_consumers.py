@@ -4,10 +4,10 @@ import contextlib
 import select
 import struct
 
-import loads
-from container import array, frame, string
-from harness import expect
-from test_doors import all_doors
+from tests.lib.harness import expect
+from tests.memory import loads
+from tests.memory.container import array, frame, string
+from tests.memory.test_doors import all_doors
 
 
 def news_fetch(topic):

@@ -6,10 +6,10 @@ import struct
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
-from container import Connection, array, contained, frame, string
-from harness import Cluster, expect, thorough
-from ports import free_ports
-from test_batches import crc32c
+from tests.lib.harness import Cluster, expect, thorough
+from tests.lib.ports import free_ports
+from tests.memory.container import Connection, array, contained, frame, string
+from tests.memory.test_batches import crc32c
 
 NOT_AVAILABLE, INVALID_REQUEST, POLICY_VIOLATION = 15, 42, 44
 NOT_ENOUGH_REPLICAS, INVALID_REGULAR_EXPRESSION = 19, 128

@@ -3,11 +3,11 @@
 import contextlib
 import struct
 
-import loads
-from container import Connection, array, contained, string
-from harness import expect, thorough
-from test_batches import plain_batch
-from test_stored import write_to
+from tests.lib.harness import expect, thorough
+from tests.memory import loads
+from tests.memory.container import Connection, array, contained, string
+from tests.memory.test_batches import plain_batch
+from tests.memory.test_stored import write_to
 
 PARTITIONS, BATCHES, VALUE_BYTES = 32, 10, 900_000
 # The share, and on each of two cores one download beyond it, which has two batches at most.

@@ -3,11 +3,11 @@
 import contextlib
 import struct
 
-import loads
-from container import Connection, array, contained, string
-from harness import expect
-from test_batches import plain_batch
-from test_stored import SETTINGS, write_to
+from tests.lib.harness import expect
+from tests.memory import loads
+from tests.memory.container import Connection, array, contained, string
+from tests.memory.test_batches import plain_batch
+from tests.memory.test_stored import SETTINGS, write_to
 
 
 def bytes_by_partition(connection, partitions):

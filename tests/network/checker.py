@@ -3,8 +3,8 @@
 import collections
 import itertools
 
-from harness import expect
-from verifiable import account
+from tests.cluster.verifiable import account
+from tests.lib.harness import expect
 
 PARTITIONS = 3
 COMMITTED, ABORTED, UNKNOWN = "committed", "aborted", "unknown"

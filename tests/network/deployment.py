@@ -5,11 +5,9 @@ import re
 import socket
 import struct
 
-from machines import CLIENTS, Network, run
-
-# machines has put their folders on the path.
-from balancers import Process
-from harness import CLUSTER_ID, COMBINED, MOLDAU, Cluster, ClusterNode, CommandError
+from tests.lib.balancers import Process
+from tests.lib.harness import CLUSTER_ID, COMBINED, MOLDAU, Cluster, ClusterNode, CommandError
+from tests.network.machines import CLIENTS, Network, run
 
 BROKER, CONTROLLER, FRONT, BEHIND_SIDECAR, HTTP = 9092, 9093, 9094, 9095, 9644
 BALANCER = f"{CLIENTS}:{FRONT}"

@@ -11,12 +11,12 @@ from collections.abc import Callable
 import confluent_kafka as kafka
 from confluent_kafka.admin import AdminClient
 
-from deployment import BROKER, CONTROLLER, Deployment
-from harness import expect, guards
-from machines import CLIENTS, HangingDisk, MemoryDisk, RealDisk, run
-from node import MOLDAU
-from sites import Sites
-from workload import PARTITIONS, create_topics, read_all, retry
+from tests.lib.harness import expect, guards
+from tests.lib.node import MOLDAU
+from tests.network.deployment import BROKER, CONTROLLER, Deployment
+from tests.network.machines import CLIENTS, HangingDisk, MemoryDisk, RealDisk, run
+from tests.network.sites import Sites
+from tests.network.workload import PARTITIONS, create_topics, read_all, retry
 
 SILENT_CONNECTIONS_MAX = 10
 FAULTS = {}

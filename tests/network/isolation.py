@@ -4,7 +4,7 @@ import os
 import subprocess
 import tempfile
 
-from machines import HangingDisk, MemoryDisk, RealDisk
+from tests.network.machines import HangingDisk, MemoryDisk, RealDisk
 
 # When this program ends, in whatever way, the kernel kills unshare, then process 1 of the
 # namespaces, then all others. The mounts and the network go with the last of them.

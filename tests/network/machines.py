@@ -6,17 +6,13 @@ the trial's process ends. So nothing here cleans up.
 
 import itertools
 import os
-import pathlib
 import re
 import signal
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "balancers"))
-
-from balancers import Process
-from harness import expect
-from name_server import NameServer
+from tests.lib.balancers import Process
+from tests.lib.harness import expect
+from tests.network.name_server import NameServer
 
 SUBNET = "192.0.2"
 # The address of the trial's own process: of the clients, the name server and the load balancer.

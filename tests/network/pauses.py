@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Measures how long clients of Java and librdkafka pause when the leading site is lost: directly
 with the settings of docs/operating/zones.md, and with their defaults through the HAProxy recipe of
 one-address.md. It judges no figure. MOLDAU=PATH chooses the binary."""
@@ -15,7 +15,6 @@ import sys
 import threading
 import time
 
-sys.dont_write_bytecode = True
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 
@@ -26,15 +25,13 @@ if __name__ == "__main__" and sys.executable != os.environ.get("MOLDAU_NETWORK_P
 
 import confluent_kafka as kafka
 
-from deployment import FRONT, Deployment
-from isolation import ISOLATED
-from machines import CLIENTS, MemoryDisk, run
-
-# machines has put their folders on the path.
-from balancers import Process
-from checker import longest_stop
-from harness import expect
-from sites import REGIONS, Sites
+from tests.lib.balancers import Process
+from tests.lib.harness import expect
+from tests.network.checker import longest_stop
+from tests.network.deployment import FRONT, Deployment
+from tests.network.isolation import ISOLATED
+from tests.network.machines import CLIENTS, MemoryDisk, run
+from tests.network.sites import REGIONS, Sites
 
 TOPIC = "orders"
 LIBRARIES = "Java", "librdkafka"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Runs faults against three nodes on a private network, each on a new cluster. It checks that
 nothing is lost, and prints how long the clients stopped. MOLDAU=PATH chooses the binary."""
 
@@ -12,7 +12,6 @@ import subprocess
 import sys
 import time
 
-sys.dont_write_bytecode = True
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 
@@ -21,10 +20,10 @@ if __name__ == "__main__" and sys.executable != os.environ.get("MOLDAU_NETWORK_P
         "bash", "-c", 'source "$1" && need network && exec "$MOLDAU_NETWORK_PYTHON" "${@:2}"',
         "bash", str(ROOT / "tools/setup.sh"), *sys.argv])
 
-from faults import FAULTS
-from harness import MOLDAU
-from isolation import ISOLATED, why_forbidden
-from machines import run
+from tests.lib.harness import MOLDAU
+from tests.network.faults import FAULTS
+from tests.network.isolation import ISOLATED, why_forbidden
+from tests.network.machines import run
 
 ROLES = ["follower", "controller"]
 COLUMNS = {"writes": 16, "transactions": 16, "commits": 16, "whole": 7, "fenced": 8, "records": 9}

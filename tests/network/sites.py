@@ -6,16 +6,12 @@ crosses two lines, and the clients are half as far from each site.
 
 import multiprocessing
 import os
-import sys
 
-from deployment import Deployment
-from harness import PATIENT_QUERY_SECONDS, ROOT
-from machines import Machine, run
-
-sys.path += [str(ROOT / "tests/bench"), str(ROOT / "tests/security")]
-
-from authority import Authority
-from far_network import IFF_TAP, carry, open_device
+from tests.bench.far_network import IFF_TAP, carry, open_device
+from tests.lib.authority import Authority
+from tests.lib.harness import PATIENT_QUERY_SECONDS
+from tests.network.deployment import Deployment
+from tests.network.machines import Machine, run
 
 ROUND_TRIP_SECONDS = 0.08
 LOSS = 0.01

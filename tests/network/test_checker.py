@@ -1,8 +1,10 @@
 """The checker finds each kind of wrong history. It needs no cluster."""
 
-from checker import (ABORTED, COMMITTED, UNKNOWN, check_offsets, check_reads, check_transactions,
-                     check_writes, longest_stop)
-from harness import Failure, expect
+from tests.lib.harness import Failure, expect
+from tests.network.checker import (
+    ABORTED, COMMITTED, UNKNOWN, check_offsets, check_reads, check_transactions, check_writes,
+    longest_stop,
+)
 
 
 def expect_finding(words, check, *history):

@@ -12,11 +12,10 @@ import time
 import traceback
 import types
 
-from faults import FAULTS, bystander
-
-from checker import longest_stop
-from harness import Failure, expect
-from workload import Committer, Transactor, Workload, Writer
+from tests.lib.harness import Failure, expect
+from tests.network.checker import longest_stop
+from tests.network.faults import FAULTS, bystander
+from tests.network.workload import Committer, Transactor, Workload, Writer
 
 # Longer than a session, so that the cluster has to deal with the fault.
 HOLD_SECONDS_MIN = 5

@@ -11,9 +11,9 @@ import time
 import confluent_kafka as kafka
 from confluent_kafka.admin import AdminClient, NewTopic
 
-import checker
-from checker import ABORTED, COMMITTED, PARTITIONS, UNKNOWN
-from harness import WAIT_SECONDS_MAX, CommandError, Failure, expect
+from tests.lib.harness import WAIT_SECONDS_MAX, CommandError, Failure, expect
+from tests.network import checker
+from tests.network.checker import ABORTED, COMMITTED, PARTITIONS, UNKNOWN
 
 REQUEST_SECONDS = 1.5
 SEND_OFFSETS_SECONDS = 3

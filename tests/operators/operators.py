@@ -2,15 +2,10 @@
 
 import contextlib
 import re
-import sys
 import urllib.request
 
-from harness import ROOT
-
-sys.path.append(str(ROOT / "tests" / "balancers"))
-
-from balancers import Balanced, Process
-import ports
+from tests.lib import ports
+from tests.lib.balancers import Balanced, Process
 
 PARTITIONS, RECORDS = 6, 60
 GROUPS = ["a", "b", "c"]  # one for each partition of __consumer_offsets

@@ -3,8 +3,8 @@
 import contextlib
 import subprocess
 
-from harness import expect, thorough
-from operators import GROUPS, PARTITIONS, RECORDS, Monitor, both_ways, fill
+from tests.lib.harness import expect, thorough
+from tests.operators.operators import GROUPS, PARTITIONS, RECORDS, Monitor, both_ways, fill
 
 RELEASE = "1.9.0"
 

@@ -4,8 +4,8 @@ import contextlib
 import json
 import shutil
 
-from harness import expect, thorough
-from operators import GROUPS, PARTITIONS, RECORDS, Monitor, both_ways, fill
+from tests.lib.harness import expect, thorough
+from tests.operators.operators import GROUPS, PARTITIONS, RECORDS, Monitor, both_ways, fill
 
 RELEASE = "v2.3.5"
 

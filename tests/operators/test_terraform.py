@@ -4,8 +4,8 @@ import json
 import os
 import subprocess
 
-from harness import WAIT_SECONDS_MAX, expect, thorough
-from operators import both_ways
+from tests.lib.harness import WAIT_SECONDS_MAX, expect, thorough
+from tests.operators.operators import both_ways
 
 # Partitions, replicas and retention.ms, in the order in which they are applied.
 STATES = [(2, 3, 60_000), (4, 3, 120_000), (4, 1, 120_000), (4, 2, 120_000)]

@@ -1,7 +1,7 @@
 """A real API server takes the chart, its upgrades and kubernetes.yaml, and admits their pods at the
 Pod Security level "restricted".
 
-usage: PYTHON tests/packages/admission.py LOG_FOLDER [CHECK...]
+usage: PYTHONPATH=. PYTHON tests/packages/admission.py LOG_FOLDER [CHECK...]
 after `need schemas helm etcd kubernetes`
 """
 
@@ -16,13 +16,11 @@ import sys
 
 import yaml
 
-sys.dont_write_bytecode = True
-
-from chart import CHART, EVERYTHING
-from containers import ROOT
-from control_plane import ControlPlane, wait
-from deployments import KUBERNETES, run_checks
-from harness import expect
+from tests.lib.harness import expect
+from tests.packages.chart import CHART, EVERYTHING
+from tests.packages.containers import ROOT
+from tests.packages.control_plane import ControlPlane, wait
+from tests.packages.deployments import KUBERNETES, run_checks
 
 # The last release without a service account, a seccomp profile and a choice of the user.
 OLD_RELEASE = "0.10.0"

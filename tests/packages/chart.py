@@ -1,7 +1,7 @@
 """packaging/helm/moldau: helm renders it, the result fits Kubernetes' schemas, and its variables
 start processes. No Kubernetes takes part: this file plays its part in a rollout.
 
-usage: MOLDAU_HELM=HELM PYTHON tests/packages/chart.py LOG_FOLDER [CHECK...]
+usage: PYTHONPATH=. MOLDAU_HELM=HELM PYTHON tests/packages/chart.py LOG_FOLDER [CHECK...]
 after `need schemas helm`
 """
 
@@ -16,12 +16,10 @@ import urllib.request
 
 import yaml
 
-sys.dont_write_bytecode = True
-
-from containers import ROOT, Containers, pods_of
-from deployments import expect_our_image, fits_schema, run_checks
-from harness import expect
-from authority import Authority
+from tests.lib.authority import Authority
+from tests.lib.harness import expect
+from tests.packages.containers import ROOT, Containers, pods_of
+from tests.packages.deployments import expect_our_image, fits_schema, run_checks
 
 CHART = ROOT / "packaging/helm/moldau"
 ZONE = "topology.kubernetes.io/zone"

@@ -1,6 +1,6 @@
 """Each change of values that docs/operating/containers.md allows, on processes that hold records.
 
-usage: MOLDAU_HELM=HELM PYTHON tests/packages/chart_changes.py LOG_FOLDER [CHECK...]
+usage: PYTHONPATH=. MOLDAU_HELM=HELM PYTHON tests/packages/chart_changes.py LOG_FOLDER [CHECK...]
 after `need schemas helm`
 """
 
@@ -9,12 +9,10 @@ import re
 import sys
 import types
 
-sys.dont_write_bytecode = True
-
-from chart import LOGINS, ZONE, mount_certificates, probe_passes, stateful_set
-from containers import Containers, pods_of
-from deployments import run_checks
-from harness import expect
+from tests.lib.harness import expect
+from tests.packages.chart import LOGINS, ZONE, mount_certificates, probe_passes, stateful_set
+from tests.packages.containers import Containers, pods_of
+from tests.packages.deployments import run_checks
 
 PODS_MAX = 5
 FIRST = "kafka-0.kafka-nodes.test.svc"

@@ -4,13 +4,11 @@ No container engine takes part. Every host:9xxx and host:8081 becomes a free por
 
 import pathlib
 import re
-import sys
+
+from tests.lib import ports
+from tests.lib.harness import Cluster, expect
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / "tests"), str(ROOT / "tests/cluster"), str(ROOT / "tests/security")]
-
-from harness import Cluster, expect
-import ports
 
 
 class Containers(Cluster):

@@ -12,9 +12,9 @@ import time
 import urllib.error
 import urllib.request
 
-from containers import ports
-from harness import POLL_SECONDS, WAIT_SECONDS_MAX, Failure, expect
-from authority import Authority
+from tests.lib.authority import Authority
+from tests.lib.harness import POLL_SECONDS, WAIT_SECONDS_MAX, Failure, expect
+from tests.packages.containers import ports
 
 
 def wait(what, probe):

@@ -2,7 +2,8 @@
 cluster of three processes with the image's properties file. No container engine takes part: host
 names and ports are replaced by free ports on loopback.
 
-usage: PYTHON tests/packages/deployments.py LOG_FOLDER [CHECK...]      the Python of `need schemas`
+usage: PYTHONPATH=. PYTHON tests/packages/deployments.py LOG_FOLDER [CHECK...]
+PYTHON is that of `need schemas`.
 """
 
 import pathlib
@@ -16,10 +17,8 @@ import urllib.request
 
 import yaml
 
-sys.dont_write_bytecode = True
-
-from containers import ROOT, Containers, pods_of
-from harness import MOLDAU, expect
+from tests.lib.harness import MOLDAU, expect
+from tests.packages.containers import ROOT, Containers, pods_of
 
 COMPOSE, KUBERNETES = ROOT / "packaging/compose.yaml", ROOT / "packaging/kubernetes.yaml"
 TOOLS = pathlib.Path(sys.executable).parent

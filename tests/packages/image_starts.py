@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """The image as others start it: under a user of the platform's choice, and by the steps of
 Testcontainers' Kafka modules, as their sources had them in mid-2026. A chroot is the container.
 
@@ -16,9 +16,7 @@ import subprocess
 import sys
 import time
 
-sys.dont_write_bytecode = True
-
-from run import START_SECONDS_MAX, Checks, check_records, image, ports, run
+from tests.packages.run import START_SECONDS_MAX, Checks, check_records, image, ports, run
 
 RUNNING, STARTED = "Transitioning from RECOVERY to RUNNING", "Kafka Server started"
 CONFLUENT = "/etc/confluent/docker"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Installs the Debian package into a root folder of its own, and unpacks the container image into
 another; in both a node is started as it is meant to be, and records go in and out. The system calls
 that it makes are held against the filter of its unit.
@@ -22,11 +22,10 @@ import subprocess
 import sys
 import tarfile
 
-sys.dont_write_bytecode = True
+from tests.lib import ports
+import image
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / "tests"), str(ROOT / "packaging")]
-import image  # noqa: E402
-import ports  # noqa: E402
 
 START_SECONDS_MAX = 60
 # What the package's scripts call, and what they read.

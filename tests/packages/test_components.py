@@ -4,11 +4,8 @@ import contextlib
 import io
 import os
 import subprocess
-import sys
 
-from harness import ROOT, expect
-
-sys.path.append(str(ROOT / "packaging"))
+from tests.lib.harness import expect
 import components
 
 

@@ -7,9 +7,9 @@ import socket
 import subprocess
 import tempfile
 
-from containers import ROOT, Containers
-from authority import Authority, is_served
-from harness import MOLDAU, expect, guards
+from tests.lib.authority import Authority, is_served
+from tests.lib.harness import MOLDAU, expect, guards
+from tests.packages.containers import ROOT, Containers
 
 HOSTS = ["a", "b", "c"]
 VOTERS = "1@a:9093,2@b:9093,3@c:9093"

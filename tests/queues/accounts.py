@@ -11,8 +11,9 @@ import json
 import random
 
 import confluent_kafka
-from harness import WAIT_SECONDS_MAX, expect
-from workers import Worker, produce, set_group, wait_until_finished
+
+from tests.lib.harness import WAIT_SECONDS_MAX, expect
+from tests.queues.workers import Worker, produce, set_group, wait_until_finished
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 ORDERED = {"moldau_share_order": "key", "moldau_share_backoff_ms": 10,

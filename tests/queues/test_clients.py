@@ -5,11 +5,11 @@ import concurrent.futures
 import contextlib
 import json
 
-from harness import Cluster, expect, guards
-from workers import (COMMANDS, SETTINGS, SHORT_LOCK_MS, Worker, produce, set_group,
-                     wait_until_finished)
-
-from balancers import Balanced, Edge, add_listener  # isort: skip
+from tests.lib.balancers import Balanced, Edge, add_listener
+from tests.lib.harness import Cluster, expect, guards
+from tests.queues.workers import (
+    COMMANDS, SETTINGS, SHORT_LOCK_MS, Worker, produce, set_group, wait_until_finished,
+)
 
 VERDICTS = {
     "good accept": "got 1, accept 1",

@@ -5,8 +5,8 @@ import json
 import os
 import subprocess
 
-from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, guards, thorough
-from workers import SETTINGS, partitions_of, produce, set_group, wait_until_finished
+from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, guards, thorough
+from tests.queues.workers import SETTINGS, partitions_of, produce, set_group, wait_until_finished
 
 NUMBERS = [str(number) for number in range(20)]
 SERIES = 'moldau_group_lag_records{group="workers",topic="jobs",partition="0"}'

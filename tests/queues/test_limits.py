@@ -2,10 +2,9 @@
 
 import contextlib
 
-from harness import Cluster, expect, guards
-from workers import COMMANDS, SETTINGS, Worker, produce, set_group, wait_until_finished
-
-from balancers import log_in_to_controllers  # isort: skip
+from tests.lib.balancers import log_in_to_controllers
+from tests.lib.harness import Cluster, expect, guards
+from tests.queues.workers import COMMANDS, SETTINGS, Worker, produce, set_group, wait_until_finished
 
 
 def take(cluster, *options, status=0):

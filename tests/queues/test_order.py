@@ -2,11 +2,10 @@
 
 import contextlib
 
-from accounts import ORDERED, Accounts
-from harness import Cluster, expect, guards
-from workers import COMMANDS, SETTINGS, Worker, set_group, wait_until_finished
-
-from balancers import Balanced, Edge, add_listener  # isort: skip
+from tests.lib.balancers import Balanced, Edge, add_listener
+from tests.lib.harness import Cluster, expect, guards
+from tests.queues.accounts import ORDERED, Accounts
+from tests.queues.workers import COMMANDS, SETTINGS, Worker, set_group, wait_until_finished
 
 # Kills must not drive an entry to the delivery limit, which would finish it.
 DELIVERIES_MAX = 25

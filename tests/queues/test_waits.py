@@ -6,11 +6,12 @@ import json
 import re
 import time
 
-from accounts import ORDERED, Accounts
-from harness import Cluster, expect, guards
-from share_wire import ask
-from workers import (COMMANDS, SETTINGS, Worker, partitions_of, produce, set_group,
-                     wait_until_finished)
+from tests.cluster.share_wire import ask
+from tests.lib.harness import Cluster, expect, guards
+from tests.queues.accounts import ORDERED, Accounts
+from tests.queues.workers import (
+    COMMANDS, SETTINGS, Worker, partitions_of, produce, set_group, wait_until_finished,
+)
 
 HOUR_MS = 3_600_000
 INVALID_CONFIG, GROUP_RESOURCE = 40, 32

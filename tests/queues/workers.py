@@ -13,11 +13,8 @@ import contextlib
 import dataclasses
 import re
 import subprocess
-import sys
 
-from harness import ROOT, WAIT_SECONDS_MAX, expect
-
-sys.path.append(str(ROOT / "tests/balancers"))
+from tests.lib.harness import ROOT, WAIT_SECONDS_MAX, expect
 
 CLIENTS = ROOT / "build/clients"
 COMMANDS = {

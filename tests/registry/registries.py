@@ -8,8 +8,8 @@ import subprocess
 import sys
 import urllib.parse
 
-from harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect
-import ports
+from tests.lib import ports
+from tests.lib.harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect
 
 CONTENT_TYPE = "application/vnd.schemaregistry.v1+json"
 

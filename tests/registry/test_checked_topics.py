@@ -2,20 +2,19 @@
 
 import json
 import random
-import sys
 import time
 import types
 import uuid
 
-from batches import (INVALID_RECORD, NOT_ENOUGH_REPLICAS, Record, batch, produce, produce_all,
-                     varint)
-from harness import ROOT, Cluster, expect
-from registries import call, expect_in, framed, ok, register, registry_cluster, with_registry
-
-sys.path.insert(0, str(ROOT / "tests" / "balancers"))
-sys.path.insert(0, str(ROOT / "tests" / "links"))
-from balancers import add_listener
-from regions import Region
+from tests.lib.balancers import add_listener
+from tests.lib.batches import (
+    INVALID_RECORD, NOT_ENOUGH_REPLICAS, Record, batch, produce, produce_all, varint,
+)
+from tests.lib.harness import Cluster, expect
+from tests.lib.regions import Region
+from tests.registry.registries import (
+    call, expect_in, framed, ok, register, registry_cluster, with_registry,
+)
 
 BET = """syntax = "proto3"; package bets;
          message Bet { repeated Leg legs = 1; } message Leg { double odds = 1; bytes note = 2; }"""

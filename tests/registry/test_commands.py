@@ -8,9 +8,11 @@ import socket
 import threading
 import types
 
-from harness import Cluster, expect
-from registries import (call, consume, decoded, expect_equal, expect_in, framed, put, register,
-                        registry_cluster, url_of)
+from tests.lib.harness import Cluster, expect
+from tests.registry.registries import (
+    call, consume, decoded, expect_equal, expect_in, framed, put, register, registry_cluster,
+    url_of,
+)
 
 WHO = {"name": "who", "type": "string"}
 

@@ -2,7 +2,9 @@
 
 import json
 
-from registries import consume, expect_equal, expect_in, framed, put, register, registry_cluster
+from tests.registry.registries import (
+    consume, expect_equal, expect_in, framed, put, register, registry_cluster,
+)
 
 DECIMAL = "org.apache.kafka.connect.data.Decimal"
 MONTHS = """SELECT date(date_trunc('month', decode(value) ->> 'booked')) AS month,

@@ -5,9 +5,10 @@ import json
 import time
 import uuid
 
-from harness import guards
-from registries import (consume, decoded, expect_equal, expect_in, framed, ok, put, register,
-                        registry_cluster)
+from tests.lib.harness import guards
+from tests.registry.registries import (
+    consume, decoded, expect_equal, expect_in, framed, ok, put, register, registry_cluster,
+)
 
 PROMPT_GROUPS = {"group.initial.rebalance.delay.ms": 0}
 COMMITTED = "--isolation", "read_committed"

@@ -2,14 +2,13 @@
 
 import concurrent.futures
 import shutil
-import sys
 
-from harness import ROOT, Cluster, expect, guards
-from registries import call, expect_equal, expect_in, ok, register, registry_cluster, with_registry
-from share_wire import ask
-
-sys.path.append(str(ROOT / "tests" / "links"))
-from regions import Region  # noqa: E402
+from tests.cluster.share_wire import ask
+from tests.lib.harness import Cluster, expect, guards
+from tests.lib.regions import Region
+from tests.registry.registries import (
+    call, expect_equal, expect_in, ok, register, registry_cluster, with_registry,
+)
 
 SKIPPED_MIN = 100_000
 

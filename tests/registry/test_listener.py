@@ -7,16 +7,14 @@ import re
 import signal
 import socket
 import subprocess
-import sys
 
-from harness import MOLDAU, ROOT, expect, guards
-import polling
-import ports
-from registries import (CONTENT_TYPE, call, exchange, expect_equal, expect_in, ok, register,
-                        registry_cluster, with_registry)
-
-sys.path.insert(0, str(ROOT / "tests" / "security"))
-from authority import TlsCluster, client_context  # noqa: E402
+from tests.lib import polling, ports
+from tests.lib.authority import TlsCluster, client_context
+from tests.lib.harness import MOLDAU, expect, guards
+from tests.registry.registries import (
+    CONTENT_TYPE, call, exchange, expect_equal, expect_in, ok, register, registry_cluster,
+    with_registry,
+)
 
 LONG = {"schema": '"long"'}
 

@@ -5,8 +5,8 @@ import itertools
 import json
 import re
 
-from harness import Cluster, expect, guards
-from registries import (
+from tests.lib.harness import Cluster, expect, guards
+from tests.registry.registries import (
     call, consume, decoded, expect_equal, expect_in, framed, ok, put, register, registry_cluster,
     with_registry,
 )

@@ -2,14 +2,13 @@
 
 import json
 import subprocess
-import sys
 
-from harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, guards
-from registries import (call, consume, expect_equal, expect_in, framed, ok, put, register,
-                        registry_cluster, url_of, with_registry)
-
-sys.path.append(str(ROOT / "tests" / "links"))
-from regions import Region  # noqa: E402
+from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, guards
+from tests.lib.regions import Region
+from tests.registry.registries import (
+    call, consume, expect_equal, expect_in, framed, ok, put, register, registry_cluster, url_of,
+    with_registry,
+)
 
 
 def record(field, *aliases, name="Bet"):

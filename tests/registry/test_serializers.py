@@ -8,9 +8,11 @@ import os
 import subprocess
 import threading
 
-from harness import ROOT, WAIT_SECONDS_MAX, expect, guards, thorough
-from registries import (call, client_python, consume, decoded, expect_equal, ok, put, register,
-                        registry_cluster, url_of)
+from tests.lib.harness import ROOT, WAIT_SECONDS_MAX, expect, guards, thorough
+from tests.registry.registries import (
+    call, client_python, consume, decoded, expect_equal, ok, put, register, registry_cluster,
+    url_of,
+)
 
 CLIENTS = ROOT / "tests/registry/clients"
 KEY = "a long key"

@@ -1,13 +1,10 @@
 """The topic _schemas: who may write it, what the registry inherits, and the rights of callers."""
 
 import json
-import sys
 
-from harness import ROOT, Cluster, expect, guards, thorough
-from registries import call, expect_equal, expect_in, ok, register, with_registry
-
-sys.path.insert(0, str(ROOT / "tests" / "security"))
-from authority import TlsCluster, client_context  # noqa: E402
+from tests.lib.authority import TlsCluster, client_context
+from tests.lib.harness import Cluster, expect, guards, thorough
+from tests.registry.registries import call, expect_equal, expect_in, ok, register, with_registry
 
 LISTENER = "moldau.registry.listener"
 

@@ -3,7 +3,9 @@
 import base64
 import json
 
-from registries import consume, expect_equal, expect_in, framed, ok, put, register, registry_cluster
+from tests.registry.registries import (
+    consume, expect_equal, expect_in, framed, ok, put, register, registry_cluster,
+)
 
 DECIMAL = {"type": "bytes", "logicalType": "decimal"}
 BYTES = "BOI=", b"\x04\x04\xe2"

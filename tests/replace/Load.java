@@ -107,7 +107,7 @@ public final class Load {
     Runtime.getRuntime().halt(1);
   }
 
-  /** One line for tests/supervisor.py, which judges the exception. */
+  /** One line for tests/lib/supervisor.py, which judges the exception. */
   private static void report(Throwable error) {
     var trace = new StringWriter();
     error.printStackTrace(new PrintWriter(trace));

@@ -5,15 +5,13 @@ import pathlib
 import re
 import signal
 import subprocess
-import sys
 
-from harness import CLUSTER_ID, MOLDAU, ROOT, WAIT_SECONDS_MAX, Cluster, ClusterNode, expect
-from kdc import SERVICES, jaas
-from supervisor import UNCAUGHT, Supervisor
-
-sys.path.insert(0, str(ROOT / "tests" / "security"))
-
-from authority import Authority
+from tests.lib.authority import Authority
+from tests.lib.harness import (
+    CLUSTER_ID, MOLDAU, ROOT, WAIT_SECONDS_MAX, Cluster, ClusterNode, expect,
+)
+from tests.lib.kdc import SERVICES, jaas
+from tests.lib.supervisor import UNCAUGHT, Supervisor
 
 KAFKA_ENVIRONMENT = {"KAFKA_HEAP_OPTS": "-Xmx300m", "KAFKA_LOG_LEVEL": "INFO"}
 # Only what saves memory and time; all else is the default of whoever runs.

@@ -1,14 +1,10 @@
 """A node of Moldau joins one of Apache Kafka 4.4, at that release's default levels."""
 
 import json
-import sys
 
-from harness import ROOT, expect, guards
-from mixed import MixedCluster
-
-sys.path.append(str(ROOT / "tests/kafka/refusals"))
-
-from messages import Connection
+from tests.lib.harness import expect, guards
+from tests.lib.messages import Connection
+from tests.replace.mixed import MixedCluster
 
 SETTINGS = {"offsets.topic.replication.factor": 1, "metric.reporters": "",
             "num.io.threads": 4, "transaction.two.phase.commit.enable": "true"}

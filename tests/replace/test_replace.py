@@ -8,9 +8,9 @@ import urllib.error
 import urllib.request
 from unittest import mock
 
-from harness import WAIT_SECONDS_MAX, CommandError, expect, guards, thorough
-from kdc import Kdc
-from mixed import PASSWORD, KerberosCluster, Load, SecuredCluster
+from tests.lib.harness import WAIT_SECONDS_MAX, CommandError, expect, guards, thorough
+from tests.lib.kdc import Kdc
+from tests.replace.mixed import PASSWORD, KerberosCluster, Load, SecuredCluster
 
 TOPICS = {"plain": 3, "txn": 3, "held": 1, "counts": 1}
 ELECTIONS_MAX = 5

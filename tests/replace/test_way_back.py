@@ -1,15 +1,11 @@
 """Apache Kafka starts on a node's directory as soon as moldau.version has fallen to 0."""
 
 import base64
-import sys
 
-from harness import COMBINED, ROOT, guards, thorough
-from mixed import MixedCluster
-from ports import free_ports
-
-sys.path.append(str(ROOT / "tests/links"))
-
-from regions import Region
+from tests.lib.harness import COMBINED, guards, thorough
+from tests.lib.ports import free_ports
+from tests.lib.regions import Region
+from tests.replace.mixed import MixedCluster
 
 TIER = "remote.log.storage.system.enable"
 RECORDS = "alice:gold\nbob:silver\n"

@@ -1,14 +1,11 @@
 """What the SASL tests share: keys, an identity provider, and nodes with every mechanism."""
 
-import pathlib
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
-from node import MOLDAU, Node, ports
-from polling import wait_for
-from provider import AUDIENCE, ISSUER, Authority, Provider, Signer
-from raw import ClosedError, Connection, RefusedError
+from tests.lib.node import MOLDAU, Node, ports
+from tests.lib.polling import wait_for
+from tests.sasl.provider import AUDIENCE, ISSUER, Authority, Provider, Signer
+from tests.sasl.raw import ClosedError, Connection, RefusedError
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule required"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """SASL against live nodes. test_clients needs what tests/clients/build.sh builds.
 
 usage: tests/sasl/run.py FOLDER [WORD...]    only the tests with one of the words in their names
@@ -11,10 +11,7 @@ import sys
 import time
 import traceback
 
-# For the marks of harness.py.
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
-
-from place import Place
+from tests.sasl.place import Place
 
 
 def main():
@@ -26,7 +23,7 @@ def main():
     place = Place(folder)
     ran = failed = 0
     for path in sorted(pathlib.Path(__file__).parent.glob("test_*.py")):
-        for name, test in list(vars(importlib.import_module(path.stem)).items()):
+        for name, test in list(vars(importlib.import_module(f"tests.sasl.{path.stem}")).items()):
             if not name.startswith("test_") or (words and not any(w in name for w in words)):
                 continue
             ran += 1

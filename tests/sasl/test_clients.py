@@ -10,9 +10,9 @@ import base64
 import os
 import subprocess
 
-from harness import guards
-from node import ROOT
-from place import expect
+from tests.lib.harness import guards
+from tests.lib.node import ROOT
+from tests.sasl.place import expect
 
 BUILT, SOURCES = ROOT / "build" / "clients", ROOT / "tests" / "clients"
 PYTHON = [BUILT / "python" / "bin" / "python", SOURCES / "python" / "logins.py"]

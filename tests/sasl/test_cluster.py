@@ -2,10 +2,10 @@
 
 import time
 
-from harness import guards
-from node import NodeError
-from place import BEARER, SCRAM, expect, format_node, moldau, refusal, until
-from raw import Connection
+from tests.lib.harness import guards
+from tests.lib.node import NodeError
+from tests.sasl.place import BEARER, SCRAM, expect, format_node, moldau, refusal, until
+from tests.sasl.raw import Connection
 
 # A node logs in again at 85 % of a session. A stall must be shorter than the rest.
 SESSION_SECONDS = 35

@@ -2,19 +2,15 @@
 
 import json
 import struct
-import sys
 import types
 
-from harness import guards
-from node import ROOT, ports
-from place import CLUSTER_ID, PLAIN, expect, moldau, until
-from share_wire import FAST, REJECT, Member
-from test_rights import ACLS, BROKER, errors_in, jaas_key
-
-sys.path.append(str(ROOT / "tests" / "registry"))
-
-from batches import batch
-from messages import Connection, Names
+from tests.cluster.share_wire import FAST, REJECT, Member
+from tests.lib.batches import batch
+from tests.lib.harness import guards
+from tests.lib.messages import Connection, Names
+from tests.lib.node import ports
+from tests.sasl.place import CLUSTER_ID, PLAIN, expect, moldau, until
+from tests.sasl.test_rights import ACLS, BROKER, errors_in, jaas_key
 
 # Each has all rights on what begins with "own" or "dlq.".
 USERS = {"stranger": "may not read", "abroad": "is bound to a region", "reader": None}

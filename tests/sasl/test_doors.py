@@ -13,11 +13,11 @@ import subprocess
 import threading
 import urllib.request
 
-import raw
-from harness import guards
-from node import MOLDAU, ROOT, ports
-from place import PLAIN, PLAIN_USERS, SCRAM, expect, format_node, moldau, refusal, until
-from raw import Connection
+from tests.lib.harness import guards
+from tests.lib.node import MOLDAU, ROOT, ports
+from tests.sasl import raw
+from tests.sasl.place import PLAIN, PLAIN_USERS, SCRAM, expect, format_node, moldau, refusal, until
+from tests.sasl.raw import Connection
 
 PROVIDERS = ["config.providers=env",
              "config.providers.env.class=org.apache.kafka.common.config.provider."

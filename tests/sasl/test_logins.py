@@ -9,11 +9,11 @@ import time
 import urllib.error
 import urllib.request
 
-import raw
-from harness import guards
-from place import PLAIN_USERS, expect, format_node, moldau, refusal, until
-from provider import Signer, url64
-from raw import Connection
+from tests.lib.harness import guards
+from tests.sasl import raw
+from tests.sasl.place import PLAIN_USERS, expect, format_node, moldau, refusal, until
+from tests.sasl.provider import Signer, url64
+from tests.sasl.raw import Connection
 
 
 def stop_without_secrets(node, *secrets):

@@ -2,12 +2,12 @@
 
 import contextlib
 
-from harness import guards
-from place import PLAIN_USERS, SCRAM, expect, format_node, refusal, until
-from raw import Connection, RefusedError
-from test_cluster import accepts, start_all
-from test_doors import edge_of, node_with_all_doors
-from test_rights import ask, at_controller, by_token, errors_in, jaas_key, quorum, store
+from tests.lib.harness import guards
+from tests.sasl.place import PLAIN_USERS, SCRAM, expect, format_node, refusal, until
+from tests.sasl.raw import Connection, RefusedError
+from tests.sasl.test_cluster import accepts, start_all
+from tests.sasl.test_doors import edge_of, node_with_all_doors
+from tests.sasl.test_rights import ask, at_controller, by_token, errors_in, jaas_key, quorum, store
 
 
 def users_at(listener, *more):

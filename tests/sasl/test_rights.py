@@ -8,18 +8,13 @@ import re
 import shutil
 import signal
 import ssl
-import sys
 
-from harness import guards
-from node import ROOT
-from place import PLAIN, PLAIN_USERS, SCRAM, expect, format_node, moldau, refusal, until
-from raw import Connection
-from test_cluster import accepts, start_all
-from test_doors import Visitor, basic
-
-sys.path.append(str(ROOT / "tests" / "kafka" / "refusals"))
-
-import messages
+from tests.lib import messages
+from tests.lib.harness import guards
+from tests.sasl.place import PLAIN, PLAIN_USERS, SCRAM, expect, format_node, moldau, refusal, until
+from tests.sasl.raw import Connection
+from tests.sasl.test_cluster import accepts, start_all
+from tests.sasl.test_doors import Visitor, basic
 
 ACLS = ["authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super.users=User:node;User:ANONYMOUS"]

@@ -4,22 +4,14 @@ import hashlib
 import signal
 import time
 
-from harness import guards
-from node import ports
-from place import PLAIN_USERS, expect, format_node, refusal, until
-from raw import Connection
-from test_cluster import accepts, start_all
-from test_doors import edge_of, lets_in
-from test_rights import (
-    ACLS,
-    DENIED,
-    ask,
-    at_controller,
-    by_token,
-    errors_in,
-    jaas_key,
-    paused,
-    store,
+from tests.lib.harness import guards
+from tests.lib.node import ports
+from tests.sasl.place import PLAIN_USERS, expect, format_node, refusal, until
+from tests.sasl.raw import Connection
+from tests.sasl.test_cluster import accepts, start_all
+from tests.sasl.test_doors import edge_of, lets_in
+from tests.sasl.test_rights import (
+    ACLS, DENIED, ask, at_controller, by_token, errors_in, jaas_key, paused, store,
 )
 
 CUT_OFF = "new logins are checked again"

@@ -5,7 +5,7 @@ import os
 import re
 import subprocess
 
-from harness import ROOT, expect
+from tests.lib.harness import ROOT, expect
 
 RULES = ROOT / "packaging/helm/moldau/files/prometheus-rules.yaml"
 MINUTES = 16  # longer than any rule waits

@@ -3,7 +3,7 @@
 import socket
 import struct
 
-from harness import WAIT_SECONDS_MAX, expect
+from tests.lib.harness import WAIT_SECONDS_MAX, expect
 
 
 def text(value):

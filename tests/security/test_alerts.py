@@ -10,19 +10,17 @@ import resource
 import select
 import socket
 import struct
-import sys
 from functools import partial
 
-from alerts import MINUTES, RULES, expect_alerts, names_in, scrape
-from authority import Authority, client_context, tls_settings
-from harness import ROOT, Cluster, expect
-from ports import free_ports
-from raw import Connection, array, blob, text
-from test_pools import LIMIT, SESSIONS, TAKEN_MAX, Site, compact, compact_array, messages
-
-sys.path.append(str(ROOT / "tests/balancers"))
-
-from balancers import Edge
+from tests.lib.authority import Authority, client_context, tls_settings
+from tests.lib.balancers import Edge
+from tests.lib.harness import ROOT, Cluster, expect
+from tests.lib.ports import free_ports
+from tests.security.alerts import MINUTES, RULES, expect_alerts, names_in, scrape
+from tests.security.raw import Connection, array, blob, text
+from tests.security.test_pools import (
+    LIMIT, SESSIONS, TAKEN_MAX, Site, compact, compact_array, messages,
+)
 
 PROBLEM = 'moldau_problems{kind="limit-reached"}'
 OFFSET_NOT_AVAILABLE = struct.pack(">h", 78)

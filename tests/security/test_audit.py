@@ -3,16 +3,12 @@
 import json
 import re
 import struct
-import sys
 import urllib.request
 
-from harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect
-from ports import free_ports
-from raw import Connection, array, blob, text
-
-sys.path.append(str(ROOT / "tests" / "links"))
-
-from regions import Region, merge_all, wait_until_merged
+from tests.lib.harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect
+from tests.lib.ports import free_ports
+from tests.lib.regions import Region, merge_all, wait_until_merged
+from tests.security.raw import Connection, array, blob, text
 
 TOPIC = "__moldau_audit"
 AUDITED = {"moldau.audit.enable": "true"}

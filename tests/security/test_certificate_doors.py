@@ -6,17 +6,15 @@ import pathlib
 import re
 import socket
 import ssl
-import sys
 
-from authority import (Authority, TlsCluster, ask_versions, certify, client_context, endpoint,
-                       joined, tls_settings)
-from harness import WAIT_SECONDS_MAX, expect, guards
-import ports
+from tests.lib import ports
+from tests.lib.authority import (
+    Authority, TlsCluster, ask_versions, certify, client_context, endpoint, joined, tls_settings,
+)
+from tests.lib.balancers import Edge, add_listener
+from tests.lib.harness import WAIT_SECONDS_MAX, expect, guards
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / "tests" / "balancers"))
-
-from balancers import Edge, add_listener  # noqa: E402
 
 RULES = "RULE:^CN=([a-z]+)$/$1/"
 # The files that take a TLS handshake, and the doors of this test that stand for each.

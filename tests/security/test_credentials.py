@@ -4,17 +4,13 @@ import base64
 import contextlib
 import json
 import re
-import sys
 import time
 
-from authority import Authority, certify, joined, tls_settings
-from harness import MOLDAU, ROOT, Cluster, expect, guards
-
-sys.path += [str(ROOT / "tests" / name) for name in ("balancers", "sasl", "tier")]
-
-from balancers import Edge, Process, add_listener, write_properties
-from provider import AUDIENCE, ISSUER, Signer
-from stores import Mock, Reply, s3_error
+from tests.lib.authority import Authority, certify, joined, tls_settings
+from tests.lib.balancers import Edge, Process, add_listener, write_properties
+from tests.lib.harness import MOLDAU, Cluster, expect, guards
+from tests.sasl.provider import AUDIENCE, ISSUER, Signer
+from tests.tier.stores import Mock, Reply, s3_error
 
 LIFE_SECONDS = 12
 DAY = 86_400

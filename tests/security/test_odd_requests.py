@@ -2,8 +2,8 @@
 
 import struct
 
-from harness import Cluster, expect, guards
-from raw import Connection, array, blob, text
+from tests.lib.harness import Cluster, expect, guards
+from tests.security.raw import Connection, array, blob, text
 
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 NOT_LEADER, DEBUGGING = 6, -2

@@ -11,19 +11,15 @@ import pathlib
 import resource
 import socket
 import struct
-import sys
 from functools import partial
 
-from authority import Authority, client_context, tls_settings
-from harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards
-from ports import free_ports
-from raw import Connection, array, blob, text
-
-sys.path += [str(ROOT / "tests" / name) for name in ("kafka/refusals", "memory", "registry")]
-
-import messages
-from batches import crc32c
-from container import LIMIT
+from tests.lib import messages
+from tests.lib.authority import Authority, client_context, tls_settings
+from tests.lib.batches import crc32c
+from tests.lib.harness import WAIT_SECONDS_MAX, Cluster, expect, guards
+from tests.lib.ports import free_ports
+from tests.memory.container import LIMIT
+from tests.security.raw import Connection, array, blob, text
 
 USERS = ("node", "hog", "ann", "nobody")
 JAAS = ("org.apache.kafka.common.security.plain.PlainLoginModule required "

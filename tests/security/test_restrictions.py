@@ -4,9 +4,9 @@ import json
 import shlex
 import urllib.request
 
-from harness import WAIT_SECONDS_MAX, Cluster, expect
-from raw import Connection, array, text
-from test_audit import AUDITED, TOPIC, trail, wait_for_entry
+from tests.lib.harness import WAIT_SECONDS_MAX, Cluster, expect
+from tests.security.raw import Connection, array, text
+from tests.security.test_audit import AUDITED, TOPIC, trail, wait_for_entry
 
 OPEN = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "allow.everyone.if.no.acl.found": "true", "super.users": "User:root",

@@ -4,16 +4,12 @@ import base64
 import json
 import re
 import subprocess
-import sys
 
-from authority import Authority
-from harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards
-from ports import free_ports
-from raw import Connection
-
-sys.path.append(str(ROOT / "tests" / "links"))
-
-from regions import Region
+from tests.lib.authority import Authority
+from tests.lib.harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards
+from tests.lib.ports import free_ports
+from tests.lib.regions import Region
+from tests.security.raw import Connection
 
 MARK = "planted-secret"
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule"

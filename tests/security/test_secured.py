@@ -6,9 +6,9 @@ import signal
 import subprocess
 import time
 
-from authority import TlsCluster, tls_settings, tool
-from harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards, kafka_tool, thorough
-import ports
+from tests.lib import ports
+from tests.lib.authority import TlsCluster, tls_settings, tool
+from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards, kafka_tool, thorough
 
 
 @guards("access")

@@ -7,21 +7,11 @@ import socket
 import ssl
 import subprocess
 
-from authority import (
-    PASSWORD,
-    Authority,
-    TlsCluster,
-    as_pkcs12,
-    ask_versions,
-    connect,
-    endpoint,
-    is_served,
-    joined,
-    keytool,
-    serial,
-    tool,
+from tests.lib.authority import (
+    PASSWORD, Authority, TlsCluster, as_pkcs12, ask_versions, connect, endpoint, is_served, joined,
+    keytool, serial, tool,
 )
-from harness import MOLDAU, QUERY_SECONDS, expect, guards
+from tests.lib.harness import MOLDAU, QUERY_SECONDS, expect, guards
 
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 

@@ -5,8 +5,10 @@ import re
 import subprocess
 import types
 
-from authority import PASSWORD, TlsCluster, as_pkcs12, certify, is_served, joined, keytool, tool
-from harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards
+from tests.lib.authority import (
+    PASSWORD, TlsCluster, as_pkcs12, certify, is_served, joined, keytool, tool,
+)
+from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards
 
 AUTHORITY = ["basicConstraints=critical,CA:TRUE"]
 HERE = ["subjectAltName=IP:127.0.0.1"]

@@ -14,9 +14,9 @@ import uuid
 
 import avro.compatibility
 import avro.schema
-import driver
 import fastavro
-import java
+
+from tests.serde import driver, java
 
 PRIMITIVES = ["null", "boolean", "int", "long", "float", "double", "bytes", "string"]
 EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)

@@ -6,8 +6,9 @@ import pathlib
 import random
 import re
 
-import driver
 import jsonschema
+
+from tests.serde import driver
 
 SUITE = pathlib.Path("/usr/share/json-schema-test-suite")
 DRAFTS = {

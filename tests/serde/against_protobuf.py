@@ -8,10 +8,7 @@ from pathlib import Path
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
 from grpc_tools import protoc
 
-import driver
-import java
-import protobuf_samples
-import wire_text
+from tests.serde import driver, java, protobuf_samples, wire_text
 
 
 def declared(messages, scope="shop.v1", above=()):

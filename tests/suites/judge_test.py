@@ -1,17 +1,11 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """What runners print and what becomes of it: read, compared with the left-out list, counted."""
 
 import io
 import json
-import pathlib
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-
-import judge  # noqa: E402
-import runners  # noqa: E402
+from tests.suites import judge, runners
 
 
 def read(reader, text):

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Runs the tests of somebody else's client against a live node of its own.
 
 usage: tests/suites/run.py SUITE LOG_FOLDER [--quick | --only TEST...] [--broker HOST:PORT]
@@ -15,17 +15,12 @@ import signal
 import subprocess
 import sys
 
-sys.dont_write_bytecode = True
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE))
-sys.path.insert(0, str(HERE.parent / "clients"))
-sys.path.insert(0, str(HERE.parent / "cluster"))
+from tests.lib import ports
+from tests.lib.harness import Cluster, Failure
+from tests.lib.node import MOLDAU, Node, NodeError
+from tests.suites import judge, runners
 
-from harness import Cluster, Failure
-import judge
-from node import MOLDAU, Node, NodeError
-import ports
-import runners
+HERE = pathlib.Path(__file__).resolve().parent
 
 RUNNERS = {
     "franz-go": runners.go,

@@ -4,8 +4,8 @@ import atexit
 import subprocess
 import uuid
 
-from harness import WAIT_SECONDS_MAX
-import ports
+from tests.lib import ports
+from tests.lib.harness import WAIT_SECONDS_MAX
 
 SETTINGS = """[global]
 fsid = {fsid}

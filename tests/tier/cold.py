@@ -8,10 +8,10 @@ import subprocess
 import tempfile
 import time
 
-from harness import MOLDAU, WAIT_SECONDS_MAX, expect
-from sites import Site
-from stores import Proxy, S3Server, s3_error
-from test_tiered_topics import call
+from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, expect
+from tests.tier.sites import Site
+from tests.tier.stores import Proxy, S3Server, s3_error
+from tests.tier.test_tiered_topics import call
 
 SETTINGS = ["retention.ms=-1", "local.retention.bytes=1", "segment.bytes=1048576",
             "file.delete.delay.ms=100"]

@@ -4,7 +4,7 @@ import os
 import pathlib
 import subprocess
 
-from stores import ROOT, expect
+from tests.tier.stores import ROOT, expect
 
 DRIVER = os.environ.get("STORE_DRIVER", ROOT / "build/release/store_driver")
 

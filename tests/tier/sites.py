@@ -5,7 +5,7 @@ import contextlib
 import json
 import re
 
-from harness import PATIENT_QUERY_SECONDS, WAIT_SECONDS_MAX, Cluster, expect
+from tests.lib.harness import PATIENT_QUERY_SECONDS, WAIT_SECONDS_MAX, Cluster, expect
 
 ACLS = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super.users": "User:ANONYMOUS"}

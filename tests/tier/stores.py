@@ -21,12 +21,11 @@ import time
 import urllib.parse
 from xml.etree import ElementTree
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests" / "cluster"), str(ROOT / "tests")]
+from tests.lib import ports
+from tests.lib.harness import WAIT_SECONDS_MAX, expect
+from tests.tier import ceph
 
-from harness import WAIT_SECONDS_MAX, expect
-import ceph
-import ports
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 # Nothing that a test starts may get its user's account.
 for inherited in [name for name in os.environ if name.startswith(("AWS_", "MINIO_", "CEPH_"))]:

@@ -1,14 +1,9 @@
 """What a backup has after `moldau tier sync`, and what a restore must not bring back."""
 
-import sys
-
-from harness import ROOT, expect, guards
-from sites import ACLS, Site, found, moved_away
-from stores import Proxy, S3Server
-
-sys.path.append(str(ROOT / "tests" / "kafka" / "refusals"))
-
-from messages import Connection
+from tests.lib.harness import expect, guards
+from tests.lib.messages import Connection
+from tests.tier.sites import ACLS, Site, found, moved_away
+from tests.tier.stores import Proxy, S3Server
 
 OPEN = ACLS | {"allow.everyone.if.no.acl.found": "true"}
 

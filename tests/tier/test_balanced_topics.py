@@ -2,10 +2,10 @@
 
 import json
 
-import cold
-from balanced import SETTINGS, set_balance
-from harness import expect, guards
-from sites import Site
+from tests.cluster.balanced import SETTINGS, set_balance
+from tests.lib.harness import expect, guards
+from tests.tier import cold
+from tests.tier.sites import Site
 
 TOPICS = ("tiered", "source", "fork")
 

@@ -5,8 +5,8 @@ import os
 import shutil
 import time
 
-from harness import expect, guards
-from sites import Site, found, moved_away
+from tests.lib.harness import expect, guards
+from tests.tier.sites import Site, found, moved_away
 
 SECRET = "diagnosis-of-alice"
 SOON = {"log.segment.delete.delay.ms": 0, "log.cleaner.backoff.ms": 100,

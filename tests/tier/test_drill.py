@@ -3,14 +3,10 @@
 import os
 import pathlib
 import subprocess
-import sys
 
-from harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, expect, guards
-from sites import ACLS, Site
-
-sys.path.append(str(ROOT / "tests" / "manual"))
-
-from pages import read_blocks
+from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards
+from tests.manual.pages import read_blocks
+from tests.tier.sites import ACLS, Site
 
 
 @guards("restore", short=True)

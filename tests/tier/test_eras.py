@@ -3,10 +3,10 @@
 import shutil
 import time
 
-import cold
-from harness import expect, guards
-from sites import Site, found, moved_away
-from test_restore import open_transaction
+from tests.lib.harness import expect, guards
+from tests.tier import cold
+from tests.tier.sites import Site, found, moved_away
+from tests.tier.test_restore import open_transaction
 
 COLD = ("internal.segment.bytes=1000", "local.retention.ms=1", "file.delete.delay.ms=0")
 HISTORY = [f"order{number}".ljust(400, ".") for number in range(2)]

@@ -5,12 +5,13 @@ import re
 import subprocess
 import time
 
-import segments
 from confluent_kafka import Producer
-from erasing import erase, holders, remains, secret
-from harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards
-from sites import Site
-from stores import BUCKET, SERVER, VERSIONING, S3Server
+
+from tests.cluster.erasing import erase, holders, remains, secret
+from tests.lib import segments
+from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards
+from tests.tier.sites import Site
+from tests.tier.stores import BUCKET, SERVER, VERSIONING, S3Server
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 # Nothing but the erasure removes a record within the test's time.

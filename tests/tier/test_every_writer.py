@@ -1,9 +1,9 @@
 """Each kind of writer on one S3 server, for the servers whose conditions have to be learnt."""
 
-from harness import expect
-from sites import Site
-from stores import S3Server
-from test_eras import HISTORY, fill, snapshot, wait_until_read_only
+from tests.lib.harness import expect
+from tests.tier.sites import Site
+from tests.tier.stores import S3Server
+from tests.tier.test_eras import HISTORY, fill, snapshot, wait_until_read_only
 
 
 def test_a_leader_a_take_over_and_a_restore_on_several_loops(folder):

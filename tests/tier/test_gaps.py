@@ -2,10 +2,10 @@
 
 import shutil
 
-from harness import expect, guards
-from sites import Site, found, moved_away
-from test_eras import copy_disks, go_back, snapshot, twin
-from test_restore import open_transaction
+from tests.lib.harness import expect, guards
+from tests.tier.sites import Site, found, moved_away
+from tests.tier.test_eras import copy_disks, go_back, snapshot, twin
+from tests.tier.test_restore import open_transaction
 
 COLD = ("local.retention.ms=1", "segment.ms=100", "file.delete.delay.ms=0")
 

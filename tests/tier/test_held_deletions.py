@@ -2,9 +2,11 @@
 
 import shutil
 
-from harness import expect, guards
-from sites import Site, found, moved_away
-from test_eras import HISTORY, copy_disks, fill, go_back, stop, twin, wait_until_read_only
+from tests.lib.harness import expect, guards
+from tests.tier.sites import Site, found, moved_away
+from tests.tier.test_eras import (
+    HISTORY, copy_disks, fill, go_back, stop, twin, wait_until_read_only,
+)
 
 TIER = "remote.log.storage.system.enable"
 

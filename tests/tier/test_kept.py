@@ -3,8 +3,8 @@
 import shutil
 import time
 
-from harness import expect, guards
-from sites import Site, found, moved_away
+from tests.lib.harness import expect, guards
+from tests.tier.sites import Site, found, moved_away
 
 NODES = ["controller", "broker", "broker"]
 QUICK = {"moldau.tier.sync.ms": 800}

@@ -2,10 +2,10 @@
 
 import shutil
 
-from harness import expect, guards
-from sites import Site, found
-from test_eras import HISTORY, fill, snapshot, twin, wait_until_read_only
-from test_queues import QUEUES, set_group
+from tests.lib.harness import expect, guards
+from tests.tier.sites import Site, found
+from tests.tier.test_eras import HISTORY, fill, snapshot, twin, wait_until_read_only
+from tests.tier.test_queues import QUEUES, set_group
 
 
 def write_cold(site, value):

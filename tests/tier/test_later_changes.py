@@ -4,12 +4,12 @@ that it raises."""
 import re
 import shutil
 
-from cut_wire import Transactions
-from harness import expect, guards
-from sites import Site, found
-from test_eras import go_back, snapshot, twin, wait_until_read_only
-from test_restore import committed
-from test_restore_at_cut import transfer
+from tests.cluster.cut_wire import Transactions
+from tests.lib.harness import expect, guards
+from tests.tier.sites import Site, found
+from tests.tier.test_eras import go_back, snapshot, twin, wait_until_read_only
+from tests.tier.test_restore import committed
+from tests.tier.test_restore_at_cut import transfer
 
 NEWER = [f"newer{number}" for number in range(5)]
 

@@ -1,8 +1,8 @@
 """`tier restore --take-over` asks whether the old cluster still runs."""
 
-from harness import expect, guards
-from sites import Site
-from test_eras import HISTORY, fill, stop
+from tests.lib.harness import expect, guards
+from tests.tier.sites import Site
+from tests.tier.test_eras import HISTORY, fill, stop
 
 # An idle broker with this default reads the owner record only every 5 s.
 DEFAULT_LOOKS = {"remote.log.manager.task.interval.ms": 30000}

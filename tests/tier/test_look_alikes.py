@@ -4,10 +4,10 @@ import hashlib
 import re
 import threading
 
-from driver import Driver
-from sites import Site
-from stores import Mock, Reply, expect, s3_error
-from harness import guards
+from tests.lib.harness import guards
+from tests.tier.driver import Driver
+from tests.tier.sites import Site
+from tests.tier.stores import Mock, Reply, expect, s3_error
 
 
 class Bucket(Mock):

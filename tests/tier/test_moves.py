@@ -1,10 +1,12 @@
 """Replicas of tiered topics that move, partitions that are added, and starts that are raised."""
 
-import cold
-from cold import ALL, COUNT
-from harness import expect, guards
-from sites import Site
-from test_tiered_topics import EARLIEST, LATEST, client, committed, first_local, local_bytes, offset
+from tests.lib.harness import expect, guards
+from tests.tier import cold
+from tests.tier.cold import ALL, COUNT
+from tests.tier.sites import Site
+from tests.tier.test_tiered_topics import (
+    EARLIEST, LATEST, client, committed, first_local, local_bytes, offset,
+)
 
 ROLES = ["broker,controller", "broker", "broker"]
 ONE_REPLICA = {"default.replication.factor": 1, "min.insync.replicas": 1}

@@ -1,16 +1,12 @@
 """A copy of the disks applies none of its older rules and schemas to the store's newer records."""
 
 import json
-import pathlib
-import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "sasl"))
-
-from harness import expect, guards
-from place import PLAIN_USERS
-from raw import EXPIRE_TOKEN, Connection
-from sites import ACLS, Site, found, moved_away
-from test_eras import go_back, snapshot, stop, twin, wait_until_read_only
+from tests.lib.harness import expect, guards
+from tests.sasl.place import PLAIN_USERS
+from tests.sasl.raw import EXPIRE_TOKEN, Connection
+from tests.tier.sites import ACLS, Site, found, moved_away
+from tests.tier.test_eras import go_back, snapshot, stop, twin, wait_until_read_only
 
 REGISTRY = {"moldau.registry.listener": "127.0.0.1:0"}
 CLEANER = {"log.cleaner.backoff.ms": 100}

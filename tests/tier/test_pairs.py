@@ -1,7 +1,7 @@
 """Tiered topics beside forks, mirrors and residency."""
 
-from harness import expect, guards
-from sites import Site, found
+from tests.lib.harness import expect, guards
+from tests.tier.sites import Site, found
 
 COLD = ["retention.ms=-1", "local.retention.ms=1", "segment.bytes=1048576"]
 # Three segments.

@@ -1,15 +1,11 @@
 """Where a node puts its store, and what it says about the settings."""
 
 import subprocess
-import sys
 
-from stores import ROOT, SECRET_KEY, Mock, expect, s3_error
-from harness import MOLDAU, Cluster, guards
-
-sys.path.append(str(ROOT / "tests" / "commands"))
-
-from cluster import LocalCluster
-from polling import wait_for
+from tests.commands.cluster import LocalCluster
+from tests.lib.harness import MOLDAU, Cluster, guards
+from tests.lib.polling import wait_for
+from tests.tier.stores import SECRET_KEY, Mock, expect, s3_error
 
 TIER_ON = {"remote.log.storage.system.enable": "true"}
 

@@ -1,10 +1,10 @@
 """Protected records stay in the store, in a restored cluster, and after a start on older disks."""
 
-from harness import expect
-from sites import Site, found
-from test_eras import go_back, snapshot, twin, wait_until_read_only
-from test_older_rules import steps
-from test_removal import let_two_days_pass
+from tests.lib.harness import expect
+from tests.tier.sites import Site, found
+from tests.tier.test_eras import go_back, snapshot, twin, wait_until_read_only
+from tests.tier.test_older_rules import steps
+from tests.tier.test_removal import let_two_days_pass
 
 HOLDS, MINIMUM, LOCK = (f"moldau.retention.{key}" for key in ("holds", "min.ms", "lock"))
 VALUES = ["1", "2", "3"]

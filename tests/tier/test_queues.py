@@ -1,18 +1,14 @@
 """Share groups on records that are only in the store."""
 
-import sys
 import time
 
-import cold
-from cold import ALL, COUNT
-from harness import ROOT, expect, guards
-from sites import Site
-from test_tiered_topics import client, committed
-
-sys.path.append(str(ROOT / "tests/queues"))
-
-from accounts import Accounts
-from workers import SETTINGS, Worker, partitions_of, set_group, wait_until_finished
+from tests.lib.harness import expect, guards
+from tests.queues.accounts import Accounts
+from tests.queues.workers import SETTINGS, Worker, partitions_of, set_group, wait_until_finished
+from tests.tier import cold
+from tests.tier.cold import ALL, COUNT
+from tests.tier.sites import Site
+from tests.tier.test_tiered_topics import client, committed
 
 QUEUES = {**SETTINGS, "share.coordinator.state.topic.num.partitions": 1}
 

@@ -4,18 +4,14 @@ import contextlib
 import json
 import re
 import subprocess
-import sys
 
-import cold
-import segments
-from cold import ALL, COUNT
-from harness import ROOT, WAIT_SECONDS_MAX, expect, guards
-from sites import Site
-from test_tiered_topics import CLIENT, client, committed, numbers_from
-
-sys.path.append(str(ROOT / "tests/balancers"))
-
-from balancers import add_listener
+from tests.lib import segments
+from tests.lib.balancers import add_listener
+from tests.lib.harness import WAIT_SECONDS_MAX, expect, guards
+from tests.tier import cold
+from tests.tier.cold import ALL, COUNT
+from tests.tier.sites import Site
+from tests.tier.test_tiered_topics import CLIENT, client, committed, numbers_from
 
 OFFSET_NOT_AVAILABLE = 78
 IN_RACK = """

@@ -5,10 +5,10 @@ import os
 import re
 import time
 
-from harness import expect, guards
-from ports import free_ports
-from sites import ACLS, Site, found, moved_away
-from test_gaps import COLD, rescued, store_each
+from tests.lib.harness import expect, guards
+from tests.lib.ports import free_ports
+from tests.tier.sites import ACLS, Site, found, moved_away
+from tests.tier.test_gaps import COLD, rescued, store_each
 
 
 def let_two_days_pass(site):

@@ -1,9 +1,9 @@
 """What the commands say of a manifest that is behind, and of a bucket's versions and classes."""
 
-from harness import expect, guards
-from sites import Site, found
-from stores import SERVER, Proxy, S3Server, s3_error
-from test_gaps import store_each
+from tests.lib.harness import expect, guards
+from tests.tier.sites import Site, found
+from tests.tier.stores import SERVER, Proxy, S3Server, s3_error
+from tests.tier.test_gaps import store_each
 
 
 @guards("restore")

@@ -1,7 +1,7 @@
 """What a cluster has run with can be restored, and `moldau tier check` says if it cannot."""
 
-from harness import expect, guards
-from sites import ACLS, Site, found
+from tests.lib.harness import expect, guards
+from tests.tier.sites import ACLS, Site, found
 
 NUMBERS = [str(number) for number in range(20)]
 COLD = ("local.retention.ms=1", "segment.ms=100", "file.delete.delay.ms=0")

@@ -5,10 +5,10 @@ import os
 import shutil
 import subprocess
 
-from harness import MOLDAU, expect, guards
-from sites import ACLS, Site, found, moved_away
-from stores import Proxy, S3Server
-from ports import free_ports
+from tests.lib.harness import MOLDAU, expect, guards
+from tests.lib.ports import free_ports
+from tests.tier.sites import ACLS, Site, found, moved_away
+from tests.tier.stores import Proxy, S3Server
 
 NUMBERS = [str(number) for number in range(100)]
 

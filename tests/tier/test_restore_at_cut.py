@@ -1,9 +1,9 @@
 """A restore has each transaction whole or not at all."""
 
-from cut_wire import Transactions
-from harness import expect, guards
-from sites import Site, found
-from test_restore import committed
+from tests.cluster.cut_wire import Transactions
+from tests.lib.harness import expect, guards
+from tests.tier.sites import Site, found
+from tests.tier.test_restore import committed
 
 
 def visible(site, topic):

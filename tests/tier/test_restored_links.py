@@ -1,7 +1,7 @@
 """A cluster that is restored from the store meets its standby, and its original."""
 
-from harness import expect, guards
-from sites import ACLS, Site
+from tests.lib.harness import expect, guards
+from tests.tier.sites import ACLS, Site
 
 
 def link(here, name, there, *options):

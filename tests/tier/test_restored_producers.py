@@ -1,15 +1,10 @@
 """What a running producer is told by a cluster that was restored from the store."""
 
-import sys
-
-from harness import guards
-from sites import Site
-from stores import ROOT
-
-sys.path.append(str(ROOT / "tests" / "links"))
-
-from test_producers import (ABORTABLE, FENCED, NONE, NOT_ENOUGH_REPLICAS, OUT_OF_ORDER, Producer,
-                            same, settled)
+from tests.lib.harness import guards
+from tests.links.test_producers import (
+    ABORTABLE, FENCED, NONE, NOT_ENOUGH_REPLICAS, OUT_OF_ORDER, Producer, same, settled,
+)
+from tests.tier.sites import Site
 
 
 def offset_of(site, producer, value, sequence):

@@ -5,18 +5,14 @@ import collections
 import contextlib
 import shutil
 import subprocess
-import sys
 import time
 
-from cut_wire import Transactions
-from harness import MOLDAU, ROOT, expect, guards
-from sites import Site, found
-from test_eras import go_back, snapshot, twin, wait_until_read_only
-from test_transactions import JAVA, Application, read
-
-sys.path.append(str(ROOT / "tests" / "manual"))
-
-from pages import section
+from tests.cluster.cut_wire import Transactions
+from tests.cluster.test_transactions import JAVA, Application, read
+from tests.lib.harness import MOLDAU, expect, guards
+from tests.manual.pages import section
+from tests.tier.sites import Site, found
+from tests.tier.test_eras import go_back, snapshot, twin, wait_until_read_only
 
 BETWEEN = "job-by-key-repartition"
 

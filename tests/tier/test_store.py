@@ -10,9 +10,11 @@ import threading
 import time
 import urllib.parse
 
-from driver import Driver
-from stores import (ACCESS_KEY, SECRET_KEY, SERVER, Mock, Proxy, Reply, S3Server, expect, s3_error)
-from harness import guards
+from tests.lib.harness import guards
+from tests.tier.driver import Driver
+from tests.tier.stores import (
+    ACCESS_KEY, SECRET_KEY, SERVER, Mock, Proxy, Reply, S3Server, expect, s3_error,
+)
 
 LARGE = random.Random(1).randbytes((16 << 20) + 1)  # three parts
 

@@ -4,9 +4,9 @@ import os
 import shutil
 import signal
 
-from stores import Proxy, S3Server, s3_error
-from harness import expect, guards
-from sites import Site, moved_away
+from tests.lib.harness import expect, guards
+from tests.tier.sites import Site, moved_away
+from tests.tier.stores import Proxy, S3Server, s3_error
 
 SNAPSHOTS = {"metadata.log.max.snapshot.interval.ms": 300}
 

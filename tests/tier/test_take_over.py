@@ -4,18 +4,10 @@ import os
 import subprocess
 import time
 
-from harness import MOLDAU, expect, guards
-from sites import Site, found
-from test_eras import (
-    HISTORY,
-    contents,
-    copy_disks,
-    fill,
-    go_back,
-    snapshot,
-    stop,
-    twin,
-    wait_until_read_only,
+from tests.lib.harness import MOLDAU, expect, guards
+from tests.tier.sites import Site, found
+from tests.tier.test_eras import (
+    HISTORY, contents, copy_disks, fill, go_back, snapshot, stop, twin, wait_until_read_only,
 )
 
 

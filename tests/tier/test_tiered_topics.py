@@ -8,9 +8,9 @@ import struct
 import subprocess
 import time
 
-from stores import Proxy, S3Server
-from harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards
-from sites import Site
+from tests.lib.harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards
+from tests.tier.sites import Site
+from tests.tier.stores import Proxy, S3Server
 
 CLIENT = [ROOT / "build/clients/python/bin/python", ROOT / "tests/tier/tiered_user.py"]
 METRICS = ROOT / "docs/reference/metrics.md"

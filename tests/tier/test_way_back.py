@@ -2,12 +2,14 @@
 
 import shutil
 
-from cut_wire import Transactions
-from harness import expect, guards
-from sites import Site, found, moved_away
-from test_eras import HISTORY, copy_disks, fill, go_back, snapshot, stop, twin, wait_until_read_only
-from test_restore import committed
-from test_restore_at_cut import transfer, visible
+from tests.cluster.cut_wire import Transactions
+from tests.lib.harness import expect, guards
+from tests.tier.sites import Site, found, moved_away
+from tests.tier.test_eras import (
+    HISTORY, copy_disks, fill, go_back, snapshot, stop, twin, wait_until_read_only,
+)
+from tests.tier.test_restore import committed
+from tests.tier.test_restore_at_cut import transfer, visible
 
 PROBLEM = 'moldau_problems{kind="tier-store"}'
 

@@ -2,9 +2,9 @@
 
 import shutil
 
-from harness import expect, guards
-from sites import Site
-from test_eras import COLD, HISTORY, go_back, snapshot, twin, wait_until_read_only
+from tests.lib.harness import expect, guards
+from tests.tier.sites import Site
+from tests.tier.test_eras import COLD, HISTORY, go_back, snapshot, twin, wait_until_read_only
 
 
 @guards("one-owner")

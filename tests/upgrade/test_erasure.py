@@ -1,9 +1,9 @@
 """A broker without CompactLogs could keep a value, so no erasure begins beside one."""
 
-from erasing import COMPACTED, erase
-from harness import MOLDAU, expect
-from releases import before
-from test_rolling import Region, start_released
+from tests.cluster.erasing import COMPACTED, erase
+from tests.lib.harness import MOLDAU, expect
+from tests.upgrade.releases import before
+from tests.upgrade.test_rolling import Region, start_released
 
 
 @before(0, 21)

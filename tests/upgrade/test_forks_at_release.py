@@ -1,8 +1,8 @@
 """This build merges forks that the release has made."""
 
-from harness import MOLDAU, expect
-from releases import before
-from test_rolling import Region, start_released
+from tests.lib.harness import MOLDAU, expect
+from tests.upgrade.releases import before
+from tests.upgrade.test_rolling import Region, start_released
 
 
 @before(0, 9)

@@ -4,9 +4,9 @@ import base64
 import os
 import re
 
-from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect
-from polling import wait_for
-from releases import RELEASED, before
+from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect
+from tests.lib.polling import wait_for
+from tests.upgrade.releases import RELEASED, before
 
 
 def restart_as(cluster, node, binary):

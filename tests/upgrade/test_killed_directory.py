@@ -1,9 +1,10 @@
 """A release starts on the directory of this build, which was killed with deferred writes."""
 
-from harness import Cluster, guards
-from releases import RELEASED, since
-from test_deferred import (FIRST, ONE_CORE, expect_served, kill_with_deferred, write,
-                           write_until_deferred)
+from tests.cluster.test_deferred import (
+    FIRST, ONE_CORE, expect_served, kill_with_deferred, write, write_until_deferred,
+)
+from tests.lib.harness import Cluster, guards
+from tests.upgrade.releases import RELEASED, since
 
 
 @since(0, 11)

@@ -2,15 +2,10 @@
 
 import contextlib
 import struct
-import sys
 
-from harness import MOLDAU, ROOT, Cluster, expect, guards
-from releases import RELEASED
-
-sys.path.append(str(ROOT / "tests" / "bench"))
-
-import simulated_brokers
-import wire
+from tests.bench import simulated_brokers, wire
+from tests.lib.harness import MOLDAU, Cluster, expect, guards
+from tests.upgrade.releases import RELEASED
 
 TOPICS, PARTITIONS = 3, 8000
 OFFLINE = "moldau_cluster_partitions_offline"

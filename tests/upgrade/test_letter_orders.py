@@ -1,8 +1,8 @@
 """This build notes who has ordered dead letters. The release must pass over that."""
 
-from harness import expect
-from releases import RELEASED, since
-from test_rolling import Region, start_released
+from tests.lib.harness import expect
+from tests.upgrade.releases import RELEASED, since
+from tests.upgrade.test_rolling import Region, start_released
 
 KEY = "errors.deadletterqueue.topic.name"
 

@@ -1,7 +1,7 @@
 """A cluster of an earlier release gets the levels of Kafka 4.4 by one command, and only then."""
 
-from harness import MOLDAU, Cluster, expect
-from releases import RELEASED, before
+from tests.lib.harness import MOLDAU, Cluster, expect
+from tests.upgrade.releases import RELEASED, before
 
 RAISE = ("cluster", "features", "upgrade", "--release-version", "4.4")
 

@@ -1,14 +1,10 @@
 """Links beside a release without lineages, and moldau.version 3."""
 
-import pathlib
 import subprocess
-import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "links"))
-
-from harness import MOLDAU, expect
-from regions import Region
-from releases import RELEASED, before
+from tests.lib.harness import MOLDAU, expect
+from tests.lib.regions import Region
+from tests.upgrade.releases import RELEASED, before
 
 
 def restart_as(region, binary):

@@ -3,8 +3,8 @@
 import os
 import subprocess
 
-from harness import COMBINED, MOLDAU, Cluster, expect, guards
-from test_resizing import BULK, SMALL, min_isr
+from tests.cluster.test_resizing import BULK, SMALL, min_isr
+from tests.lib.harness import COMBINED, MOLDAU, Cluster, expect, guards
 
 
 @guards("upgrade")

@@ -2,13 +2,10 @@
 
 import json
 
-from harness import MOLDAU, expect, guards
-from releases import before, since, version
-from test_rolling import Region, start_released
-
-# isort: split
-# test_rolling has put the tests of links on the path.
-from test_producers import NONE, Producer, same, settled
+from tests.lib.harness import MOLDAU, expect, guards
+from tests.links.test_producers import NONE, Producer, same, settled
+from tests.upgrade.releases import before, since, version
+from tests.upgrade.test_rolling import Region, start_released
 
 
 @before(0, 4)

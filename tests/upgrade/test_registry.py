@@ -2,10 +2,10 @@
 
 import re
 
-from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect
-from polling import wait_for
-from ports import free_ports
-from releases import RELEASED, before
+from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect
+from tests.lib.polling import wait_for
+from tests.lib.ports import free_ports
+from tests.upgrade.releases import RELEASED, before
 
 
 @before(0, 5)

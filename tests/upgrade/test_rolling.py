@@ -1,14 +1,10 @@
 """A loaded cluster, its edge and its mirror go from a release to this build, and back."""
 
 import os
-import pathlib
-import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "links"))
-
-from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, guards
-from regions import Region, balancers, free_ports
-from workload import PARTITIONS, Reader, TransactionalWriter, Writer, login
+from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, guards
+from tests.lib.regions import Region, balancers, free_ports
+from tests.upgrade.workload import PARTITIONS, Reader, TransactionalWriter, Writer, login
 
 RELEASED = os.environ["MOLDAU_RELEASED"]
 TOPICS = ("direct", "edge", "transactions")

@@ -7,10 +7,10 @@ import collections
 import contextlib
 import time
 
-from harness import COMBINED, MOLDAU, Cluster, CommandError, expect, guards
-from releases import since
-from test_rolling import expect_records, read, start_released
-from workload import PARTITIONS, Reader, TransactionalWriter, Writer
+from tests.lib.harness import COMBINED, MOLDAU, Cluster, CommandError, expect, guards
+from tests.upgrade.releases import since
+from tests.upgrade.test_rolling import expect_records, read, start_released
+from tests.upgrade.workload import PARTITIONS, Reader, TransactionalWriter, Writer
 
 REGIONS = "eu", "us", "asia"
 TOPICS = "plain", "transactions", "archive"

@@ -1,14 +1,9 @@
 """A tiered cluster goes to this build and back, and a release restores what this build stored."""
 
-import pathlib
-import sys
-
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "tier"))
-
-from harness import MOLDAU, expect, guards
-from releases import RELEASED, before, since
-from sites import Site, found
-from test_eras import copy_disks, stop, twin, wait_until_read_only
+from tests.lib.harness import MOLDAU, expect, guards
+from tests.tier.sites import Site, found
+from tests.tier.test_eras import copy_disks, stop, twin, wait_until_read_only
+from tests.upgrade.releases import RELEASED, before, since
 
 
 def start_released(site):

@@ -3,7 +3,8 @@
 import threading
 
 from confluent_kafka import Consumer, Producer
-from harness import WAIT_SECONDS_MAX, expect
+
+from tests.lib.harness import WAIT_SECONDS_MAX, expect
 
 PARTITIONS = 3
 RECORDS_AT_ONCE = 12

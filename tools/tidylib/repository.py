@@ -52,7 +52,7 @@ def is_globbed(path, lists):
 
 def check_tests_listed(paths, read):
     """A test that is not in the build does not exist. Modules glob their folder and internal/."""
-    tiers = "\n".join(read(path) for path in paths if path.startswith("tests/tiers/"))
+    tiers = "\n".join(read(path) for path in paths if path.startswith("tests/runner/"))
     lists = {path: read(path) for path in paths if path.endswith("CMakeLists.txt")}
     for path in paths:
         name = pathlib.PurePosixPath(path).name
@@ -60,7 +60,7 @@ def check_tests_listed(paths, read):
             if not is_globbed(path, lists) and not any(name in text for text in lists.values()):
                 yield Finding(path, 1, "unlisted", "no CMakeLists.txt builds this test")
         elif name.endswith("_test.py") and name not in tiers:
-            yield Finding(path, 1, "unlisted", "no tier in tests/tiers/plan.py runs this test")
+            yield Finding(path, 1, "unlisted", "no tier in tests/runner/plan.py runs this test")
 
 
 def count_left_out(path, text):

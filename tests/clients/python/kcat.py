@@ -5,18 +5,16 @@ readers fill it in, and the check of times asks for the moment between two halve
 """
 
 import json
-import pathlib
 import re
 import signal
 import subprocess
 import sys
 import time
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))
-
 import checks
-from node import MOLDAU
-from stream import Client as Process
+
+from tests.clients.stream import Client as Process
+from tests.lib.node import MOLDAU
 
 SECONDS_MAX = 30
 CONSUMER = ("-X", "auto.offset.reset=earliest", "-X", "session.timeout.ms=6000", "-X",

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Writes the directories that test_growth.py starts from, with a binary of commit 85bdf1c.
 
 usage: tests/cluster/stored/make.py MOLDAU SCRATCH_FOLDER
@@ -11,10 +11,9 @@ import pathlib
 import subprocess
 import sys
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parents[1] / "clients"))
+from tests.lib.node import Node
 
-from node import Node
+HERE = pathlib.Path(__file__).resolve().parent
 
 SMALL = ["moldau.journal.bytes=1048576", "moldau.disk.reserve.bytes=1048576",
          "offsets.topic.num.partitions=3", "group.initial.rebalance.delay.ms=0",

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Hard queries about money and time, by `moldau sql` and by DuckDB on the same records. Each must
 be equal, refused or warned of. A result with a warning never counts as equal.
 
@@ -14,16 +14,15 @@ import re
 import sys
 from decimal import Decimal
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.dont_write_bytecode = True
-sys.path[1:1] = [str(HERE.parent), str(HERE.parents[1] / "clients"), str(HERE.parents[1])]
+import duckdb
 
-import books  # noqa: E402
-import duckdb  # noqa: E402
-import ports  # noqa: E402
-from client import Client, end_on_sigterm  # noqa: E402
-from generated import Queries  # noqa: E402
-from node import Node  # noqa: E402
+from tests.commands.client import Client, end_on_sigterm
+from tests.commands.money import books
+from tests.commands.money.generated import Queries
+from tests.lib import ports
+from tests.lib.node import Node
+
+HERE = pathlib.Path(__file__).resolve().parent
 
 EQUAL_SHARE_MIN = 0.8
 NEEDLESS_SHARE_MAX = 0.05

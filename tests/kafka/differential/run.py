@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Asks Apache Kafka and Moldau the same few thousand things and compares the answers.
 
 usage: run.py MOLDAU DIFFERENTIAL KAFKA_HOME LOG_FOLDER [--seed N]
@@ -14,11 +14,9 @@ import shutil
 import subprocess
 import sys
 
-sys.dont_write_bytecode = True
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent))
+from tests.kafka import pair
 
-import pair  # noqa: E402
+HERE = pathlib.Path(__file__).resolve().parent
 
 
 def compare(options, folder):

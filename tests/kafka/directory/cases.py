@@ -3,7 +3,7 @@
 import subprocess
 import time
 
-from place import Failure
+from tests.kafka.directory.place import Failure
 
 
 def run(cases, words):

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """One random log, compacted by Apache Kafka and by Moldau: readers must see the same.
 
 usage: cleaners.py MOLDAU KAFKA_HOME LOG_FOLDER [--seed N]     closes with `N passed, N failed`
@@ -19,14 +19,11 @@ import struct
 import sys
 import time
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
-
-import cases  # noqa: E402
-import segments  # noqa: E402
-from client import Client  # noqa: E402
-from journey import PROPERTIES  # noqa: E402
-from place import Failure, Place  # noqa: E402
+from tests.kafka.directory import cases
+from tests.kafka.directory.client import Client
+from tests.kafka.directory.journey import PROPERTIES
+from tests.kafka.directory.place import Failure, Place
+from tests.lib import segments
 
 OFF = "log.cleaner.enable=false\n"
 ON = "log.cleaner.min.cleanable.ratio=0.01\n"

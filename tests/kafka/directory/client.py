@@ -4,7 +4,7 @@ import json
 import subprocess
 import threading
 
-from place import HERE, Failure
+from tests.kafka.directory.place import HERE, Failure
 
 SECONDS_MAX = 120  # of a command
 

@@ -3,8 +3,8 @@
 import shutil
 import time
 
-import dump
-from place import Failure
+from tests.kafka.directory import dump
+from tests.kafka.directory.place import Failure
 
 TABLE = "table"
 KEYS = 500

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """What a crash leaves to whoever comes next, Moldau or Apache Kafka, and what each file holds.
 
 usage: crashes.py MOLDAU KAFKA_HOME LOG_FOLDER [WORDS...]     closes with `N passed, N failed`
@@ -17,16 +17,10 @@ import pathlib
 import re
 import sys
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
-
-import cases  # noqa: E402
-import compaction  # noqa: E402
-import dump  # noqa: E402
-import forks  # noqa: E402
-import segments  # noqa: E402
-from place import METADATA, START_SECONDS_MAX, TOPIC, Failure, Place  # noqa: E402
-from tail import cut_tail, last_batches, write_to_journal  # noqa: E402
+from tests.kafka.directory import cases, compaction, dump, forks
+from tests.kafka.directory.place import METADATA, START_SECONDS_MAX, TOPIC, Failure, Place
+from tests.kafka.directory.tail import cut_tail, last_batches, write_to_journal
+from tests.lib import segments
 
 
 def killed_then(place, end_kafka, part):

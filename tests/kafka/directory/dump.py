@@ -4,18 +4,14 @@ import pathlib
 import re
 import shutil
 import struct
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
-import segments  # noqa: E402
-
-from place import METADATA, TOPIC, Failure  # noqa: E402
+from tests.kafka.directory.place import METADATA, TOPIC, Failure
+from tests.lib import segments
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 RECOMPRESSED = "recompressed"
 RECORD_BY_RECORD = ["--deep-iteration", "--skip-record-metadata"]
 RECORDS_TEXT = "".join(f"record {i} {1000 * '-'}\n" for i in range(2000))
-
 
 # What the tool says, here or there, of a file that it does not like. It exits with 0 all the same.
 FAULT = re.compile(r"isvalid: false|[Mm]ismatch|Found|not found in|corrupt|unknown file|Exception|"

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Directories that an earlier Moldau wrote: served by this one, and left so that it can go on.
 
 usage: earlier.py MOLDAU KAFKA_HOME COMMIT     writes them anew, with the binary of that commit
@@ -11,13 +11,11 @@ import sys
 import tarfile
 import tempfile
 
-sys.dont_write_bytecode = True
-
-from client import Client  # noqa: E402
-from formats import formats  # noqa: E402
-from journey import PROPERTIES, Journey  # noqa: E402
-from place import HERE, RESERVE, Failure, Place  # noqa: E402
-from tail import cut_tail, write_to_journal  # noqa: E402
+from tests.kafka.directory.client import Client
+from tests.kafka.directory.formats import formats
+from tests.kafka.directory.journey import PROPERTIES, Journey
+from tests.kafka.directory.place import HERE, RESERVE, Failure, Place
+from tests.kafka.directory.tail import cut_tail, write_to_journal
 
 FOLDER = HERE / "earlier"
 COMMIT, FORMATS = FOLDER / "commit", FOLDER / "formats.txt"

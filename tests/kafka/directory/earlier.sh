@@ -32,4 +32,4 @@ fi
 commit=$(git rev-parse --verify "$1^{commit}")
 build_commit "$commit"
 need java kcat
-./earlier.py "$(binary_of "$commit")" "$(../home.sh 4.4.0)" "$commit"
+PYTHONPATH=../../.. python3 earlier.py "$(binary_of "$commit")" "$(../home.sh 4.4.0)" "$commit"

@@ -2,7 +2,7 @@
 
 import shutil
 
-from place import TOPIC, Failure
+from tests.kafka.directory.place import TOPIC, Failure
 
 
 def hand_over(place):

@@ -6,13 +6,10 @@ Whoever writes no other ones than an earlier version leaves nothing that it coul
 import json
 import re
 import struct
-import sys
 
-from journal import VERSION, Journal
-from place import HERE, METADATA
-
-sys.path.insert(0, str(HERE.parents[1]))
-import segments  # noqa: E402
+from tests.kafka.directory.journal import VERSION, Journal
+from tests.kafka.directory.place import METADATA
+from tests.lib import segments
 
 # Files that are not there to stay.
 PASSING = {".cleaned", ".deleted", ".part", ".swap", ".tmp"}

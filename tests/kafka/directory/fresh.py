@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """A directory that `moldau storage format` has made is that of Apache Kafka's own storage tool: the
 same files, byte for byte but for what no two formats have in common.
 
@@ -15,14 +15,10 @@ import subprocess
 import sys
 import time
 
-sys.dont_write_bytecode = True
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path += [str(HERE.parent), str(HERE.parents[1])]
-
-import cases  # noqa: E402
-import pair  # noqa: E402
-import segments  # noqa: E402
-from place import Failure  # noqa: E402
+from tests.kafka import pair
+from tests.kafka.directory import cases
+from tests.kafka.directory.place import Failure
+from tests.lib import segments
 
 SECONDS_MAX = 120
 # Nobody listens there.

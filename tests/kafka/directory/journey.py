@@ -1,6 +1,6 @@
 """A data directory on its way through several hands, each of which must serve what the last did."""
 
-from place import Failure
+from tests.kafka.directory.place import Failure
 
 # Beside what every place has: compaction and snapshots of the metadata come soon, groups wait for
 # nobody, and nothing goes by time.

@@ -4,7 +4,7 @@ import io
 import subprocess
 import time
 
-from place import Failure
+from tests.kafka.directory.place import Failure
 
 TOPICS = ("__consumer_offsets", "__share_group_state", "__transaction_state")
 COMPACTION_SECONDS_MAX = 30

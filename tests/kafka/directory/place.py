@@ -6,14 +6,12 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import time
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parents[1]))
-import ports  # noqa: E402
+from tests.kafka.directory.journal import NAME as JOURNAL, Journal
+from tests.lib import ports
 
-from journal import NAME as JOURNAL, Journal  # noqa: E402
+HERE = pathlib.Path(__file__).resolve().parent
 
 START_SECONDS_MAX = 60
 TOPIC = "exchange"

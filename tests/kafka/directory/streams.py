@@ -1,14 +1,9 @@
 """Streams groups go from Moldau to Apache Kafka and back, and no task moves."""
 
-import pathlib
-import sys
-
-from journey import PROPERTIES
-from place import Failure, Place
-
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "refusals"))
-from messages import Connection  # noqa: E402
-from streams_members import Member, converge, counting, describe  # noqa: E402
+from tests.kafka.directory.journey import PROPERTIES
+from tests.kafka.directory.place import Failure, Place
+from tests.kafka.refusals.streams_members import Member, converge, counting, describe
+from tests.lib.messages import Connection
 
 # The rack counts in the hash of the topics, and the tags among the settings that a group stores.
 SETTINGS = PROPERTIES + """\

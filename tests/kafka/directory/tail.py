@@ -1,14 +1,11 @@
 """The end of a log, and how a power loss leaves it."""
 
 import os
-import sys
 import time
 
-from journal import Journal
-from place import HERE, Failure
-
-sys.path.insert(0, str(HERE.parents[1]))
-import segments  # noqa: E402
+from tests.kafka.directory.journal import Journal
+from tests.kafka.directory.place import Failure
+from tests.lib import segments
 
 JOURNAL_SECONDS_MAX = 20
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Directories of Apache Kafka, in each of its versions, and of an earlier Moldau: to us and back.
 
 usage: to_and_fro.py MOLDAU LOG_FOLDER KAFKA_HOMES [WORDS...]     closes with `N passed, N failed`
@@ -12,15 +12,12 @@ import json
 import pathlib
 import sys
 
-sys.dont_write_bytecode = True
-
-import cases  # noqa: E402
-import earlier  # noqa: E402
-from client import Client  # noqa: E402
-from journey import PROPERTIES, Journey  # noqa: E402
-from kept import compact_own_topics  # noqa: E402
-from place import METADATA, Failure, Place  # noqa: E402
-from streams import move_groups  # noqa: E402
+from tests.kafka.directory import cases, earlier
+from tests.kafka.directory.client import Client
+from tests.kafka.directory.journey import PROPERTIES, Journey
+from tests.kafka.directory.kept import compact_own_topics
+from tests.kafka.directory.place import METADATA, Failure, Place
+from tests.kafka.directory.streams import move_groups
 
 
 def check_metadata(place, static_quorum):

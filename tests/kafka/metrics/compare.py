@@ -4,8 +4,8 @@ import collections
 import fnmatch
 import re
 
-import samples
-from differences import DIFFERENCES, LACKING, Judge
+from tests.kafka.metrics import samples
+from tests.kafka.metrics.differences import DIFFERENCES, LACKING, Judge
 
 # One side may have up to so many times as much as the other.
 FACTOR_MAX = 1.4

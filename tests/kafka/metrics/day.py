@@ -2,8 +2,8 @@
 
 import re
 
-from harness import expect
-from share_wire import ask, batch
+from tests.cluster.share_wire import ask, batch
+from tests.lib.harness import expect
 
 # Node 2 is there so that one of the controllers is a standby.
 ROLES = ["controller", "broker,controller", "broker", "broker"]

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Plays one day on Apache Kafka and on Moldau, and compares each metric that they share.
 
 usage: tests/kafka/metrics/run.py LOG_FOLDER KAFKA_VERSION [--kafka FILE]
@@ -13,13 +13,11 @@ import shutil
 import signal
 import sys
 
-sys.dont_write_bytecode = True
-TESTS = pathlib.Path(__file__).resolve().parents[2]
-sys.path += [str(TESTS / "cluster"), str(TESTS / "replace"), str(TESTS)]
+from tests.kafka.metrics import sides
+from tests.kafka.metrics.compare import Comparison
+from tests.kafka.metrics.day import falling_counters
 
-import sides
-from compare import Comparison
-from day import falling_counters
+TESTS = pathlib.Path(__file__).resolve().parents[2]
 
 
 def main():

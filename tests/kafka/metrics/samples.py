@@ -4,7 +4,7 @@ import collections
 import math
 import re
 
-from day import series_of
+from tests.kafka.metrics.day import series_of
 
 # Their values depend on threads and versions, so series that differ only in them are added up.
 SUMMED_LABELS = {"networkprocessor", "processor", "version", "logdirectory"}

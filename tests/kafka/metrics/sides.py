@@ -7,11 +7,11 @@ import subprocess
 import time
 import zipfile
 
-import ports
-from day import ROLES, SETTINGS, Day, series_of
-from harness import WAIT_SECONDS_MAX, Cluster, expect
-from mixed import MixedCluster
-from samples import parts_of
+from tests.kafka.metrics.day import ROLES, SETTINGS, Day, series_of
+from tests.kafka.metrics.samples import parts_of
+from tests.lib import ports
+from tests.lib.harness import WAIT_SECONDS_MAX, Cluster, expect
+from tests.replace.mixed import MixedCluster
 
 FEW_THREADS = {"num.network.threads": 1, "num.io.threads": 2, "background.threads": 2,
                "group.coordinator.threads": 1, "num.recovery.threads.per.data.dir": 1}

@@ -4,9 +4,9 @@ what each kind of filter selects."""
 import contextlib
 import itertools
 
-from cases import ALLOW, CLUSTER, GROUP, LITERAL, TOPIC
-from messages import Connection
-from walk import ADMIN, PASSWORD, until_done
+from tests.kafka.refusals.cases import ALLOW, CLUSTER, GROUP, LITERAL, TOPIC
+from tests.kafka.refusals.walk import ADMIN, PASSWORD, until_done
+from tests.lib.messages import Connection
 
 ANY, MATCH, PREFIXED, DENY, ALL, READ = 1, 2, 4, 2, 2, 3
 USUAL = {"resource_type": TOPIC, "resource_name": "pay-eu", "resource_pattern_type": LITERAL,

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Walks the APIs that Moldau advertises on each kind of listener: each is refused before the login
 and without its ACL, tells no name, and does so as Apache Kafka does.
 
@@ -16,18 +16,14 @@ import subprocess
 import sys
 from concurrent import futures
 
-sys.dont_write_bytecode = True
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path += [str(HERE.parent), str(HERE.parent / "tools")]
+from tests.kafka import pair
+from tests.kafka.refusals import acl_apis, cases, walk
+from tests.kafka.tools.judge import judge as judge_row
+from tests.kafka.tools.side import Side, ToolError
+from tests.kafka.tools.table import read_table
+from tests.lib.messages import leaves
 
-import acl_apis  # noqa: E402
-import cases  # noqa: E402
-import pair  # noqa: E402
-import walk  # noqa: E402
-from judge import judge as judge_row  # noqa: E402
-from messages import leaves  # noqa: E402
-from side import Side, ToolError  # noqa: E402
-from table import read_table  # noqa: E402
+HERE = pathlib.Path(__file__).resolve().parent
 
 # Differences from Apache Kafka that may be: (kind of request, listener), and why.
 OURS = {("DescribeUserScramCredentials", "controller"):

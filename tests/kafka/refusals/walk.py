@@ -5,8 +5,8 @@ import contextlib
 import dataclasses
 import time
 
-import cases
-from messages import Connection, Names, leaves
+from tests.kafka.refusals import cases
+from tests.lib.messages import Connection, Names, leaves
 
 ADMIN, PASSWORD = "admin", "of-the-test"
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"

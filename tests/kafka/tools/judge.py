@@ -1,6 +1,6 @@
 """Whether two brokers' output is as table.txt says, and a short table of all that was judged."""
 
-from output import differences
+from tests.kafka.tools.output import differences
 
 
 def judge(row, theirs, ours):

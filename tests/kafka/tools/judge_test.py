@@ -1,17 +1,13 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """What makes a row of table.txt fail, and what the closing table says."""
 
 import pathlib
-import sys
 import tempfile
 import unittest
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-
-from judge import judge, summary  # noqa: E402
-from output import Output  # noqa: E402
-from table import read_table  # noqa: E402
+from tests.kafka.tools.judge import judge, summary
+from tests.kafka.tools.output import Output
+from tests.kafka.tools.table import read_table
 
 
 def rows_of(text):

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Runs Kafka's command-line tools on Apache Kafka and on Moldau, and compares what they print.
 
 usage: run.py MOLDAU KAFKA_HOME TOOLS_HOME LOG_FOLDER
@@ -14,14 +14,12 @@ import subprocess
 import sys
 from concurrent import futures
 
-sys.dont_write_bytecode = True
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent))
+from tests.kafka import pair
+from tests.kafka.tools.judge import judge, summary
+from tests.kafka.tools.side import Side, ToolError
+from tests.kafka.tools.table import read_table
 
-import pair  # noqa: E402
-from judge import judge, summary  # noqa: E402
-from side import Side, ToolError  # noqa: E402
-from table import read_table  # noqa: E402
+HERE = pathlib.Path(__file__).resolve().parent
 
 # The tools are those of Kafka 4.3, whose metadata shell loads no later level.
 LEVELS = ["--release-version", "4.3"]

@@ -5,9 +5,9 @@ import subprocess
 import threading
 import time
 
-import segments
-from output import Output
-from pair import WHOLE_LOG4J
+from tests.kafka.pair import WHOLE_LOG4J
+from tests.kafka.tools.output import Output
+from tests.lib import segments
 
 SECONDS_MAX = 120  # of a tool
 

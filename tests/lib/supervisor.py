@@ -5,7 +5,7 @@ import os
 import re
 import subprocess
 
-from outcomes import Inconclusive
+from tests.lib.outcomes import Inconclusive
 
 INCIDENTS_MAX = 3
 STOP_SECONDS_MAX = 120

@@ -5,7 +5,7 @@ import os
 import pathlib
 import re
 
-from jobs import LOGS, ROOT, Job, Load, Step
+from tests.runner.jobs import LOGS, ROOT, Job, Load, Step
 
 CACHE = pathlib.Path(os.environ.get("MOLDAU_CACHE") or pathlib.Path.home() / ".cache" / "moldau")
 RELEASES = ROOT / "tests/upgrade/releases.txt"
@@ -76,7 +76,7 @@ def compiles(name, command, needs=(), holds=(), load=Load.IDLE, **more):
 
 def targets_of(preset, targets, **more):
     """A job that calls a build itself holds the name of the tree, or it would wait for the lock."""
-    return compiles("-".join([preset, *targets]), ["tests/tiers/build.sh", preset, *targets],
+    return compiles("-".join([preset, *targets]), ["tests/runner/build.sh", preset, *targets],
                     holds=[preset], **more)
 
 

@@ -3,17 +3,14 @@
 import base64
 import json
 import pathlib
-import sys
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / "tests" / folder) for folder in ("", "balancers", "kafka")]
+from tests.kafka import pair
+from tests.lib import balancers, segments
+from tests.lib.harness import PATIENT_QUERY_SECONDS, WAIT_SECONDS_MAX, Cluster, CommandError, expect
+from tests.lib.ports import free_ports
 
-import balancers
-import pair
-import segments
-from harness import PATIENT_QUERY_SECONDS, WAIT_SECONDS_MAX, Cluster, CommandError, expect
-from ports import free_ports
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 # The tests take these from here, since only this file knows their folders.
 __all__ = ["balancers", "free_ports", "pair"]

@@ -11,16 +11,14 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import time
 import urllib.error
 import urllib.request
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "clients"))
+from tests.lib import segments
+from tests.lib.node import MOLDAU, Node
 
-from node import MOLDAU, Node
-import segments
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg"
 COMBINED = "broker,controller"

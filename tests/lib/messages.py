@@ -10,13 +10,11 @@ import io
 import pathlib
 import socket
 import struct
-import sys
 
-SCHEMAS = pathlib.Path(__file__).resolve().parents[3] / "schema"
-sys.path.insert(0, str(SCHEMAS))
+from generator.parse import parse_all
+from generator.types import STRINGS, UUIDS
 
-from generator.parse import parse_all  # noqa: E402
-from generator.types import STRINGS, UUIDS  # noqa: E402
+SCHEMAS = pathlib.Path(__file__).resolve().parents[2] / "schema"
 
 MESSAGES = parse_all(SCHEMAS / "api")
 REQUESTS = {message.api: message for message in MESSAGES if message.kind == "request"}

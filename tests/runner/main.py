@@ -24,15 +24,11 @@ import signal
 import subprocess
 import sys
 
-import budgets
-import changed
-import plan
-import repeats
-import steps
-from costs import Costs
-from jobs import LOGS, ROOT, Level, with_needs
-from report import Report
-from scheduler import Scheduler
+from tests.runner import budgets, changed, plan, repeats, steps
+from tests.runner.costs import Costs
+from tests.runner.jobs import LOGS, ROOT, Level, with_needs
+from tests.runner.report import Report
+from tests.runner.scheduler import Scheduler
 
 COMMANDS = {
     "quick": {Level.QUICK},

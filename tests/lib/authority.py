@@ -6,8 +6,8 @@ import struct
 import subprocess
 import time
 
-from harness import Cluster
-import ports
+from tests.lib import ports
+from tests.lib.harness import Cluster
 
 PASSWORD = "store-secret"
 ISSUING = """[ca]

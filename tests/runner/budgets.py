@@ -7,8 +7,8 @@ yardstick, whose time says what the build would cost on this machine.
 import collections
 import pathlib
 
-from jobs import Job, Level, Load, Step
-from steps import tool
+from tests.runner.jobs import Job, Level, Load, Step
+from tests.runner.steps import tool
 
 FILE = pathlib.Path(__file__).with_name("budgets.txt")
 COLUMN_OF = {Level.QUICK: 0, Level.SHORT: 0, Level.FIRST: 1, Level.SECOND: 2}
@@ -40,7 +40,7 @@ def lines(ended):
             spent[job.tier][COLUMN_OF[job.level]] += 100 * result.cpu_seconds / build_seconds
     budgets = read()
     yield (f"\nCost/budget in percent of a release build ({build_seconds / 60:.0f} CPU minutes "
-           f"here); the budgets are in tests/tiers/{FILE.name}")
+           f"here); the budgets are in tests/runner/{FILE.name}")
     yield f"{'':14}{'./test':>12}{'first pass':>12}{'second pass':>12}"
     for tier, costs in sorted(spent.items()):
         cells = [f"{costs[column]:.1f}/{budgets.get((tier, column), '-')}" if column in costs

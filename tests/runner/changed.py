@@ -5,7 +5,7 @@ import functools
 import os
 import subprocess
 
-from jobs import ROOT, Level
+from tests.runner.jobs import ROOT, Level
 from tidylib import claims
 
 # A change of a shared file, the harness say, would otherwise choose hundreds of tests.
@@ -68,7 +68,7 @@ def words_of(path):
         if isinstance(node, ast.alias):
             words.add(node.name)
         elif isinstance(node, ast.ImportFrom):
-            words.add(node.module)
+            words.add(node.module.rpartition(".")[2])
         elif isinstance(node, ast.Constant) and isinstance(node.value, str):
             words.add(stem(node.value))
     return words

@@ -5,7 +5,7 @@ import json
 import os
 from typing import NamedTuple
 
-from jobs import Load
+from tests.runner.jobs import Load
 
 # The part of a core that a job counts for, until a run has recorded it.
 SHARE_OF = {Load.WAITS: 0.25, Load.BUSY: 0.5}

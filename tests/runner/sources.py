@@ -2,8 +2,8 @@
 
 import sys
 
-from jobs import LOGS, ROOT, Job, Level, Load
-from steps import moldau
+from tests.runner.jobs import LOGS, ROOT, Job, Level, Load
+from tests.runner.steps import moldau
 from tidylib import claims
 
 

@@ -4,10 +4,10 @@ import functools
 import os
 import sys
 
-import compatibility
-from jobs import LOGS, ROOT, Job, Level, Load, Step
-from sources import binaries, level_of, python_job, python_jobs, read, unit_tests
-from steps import (
+from tests.runner import compatibility
+from tests.runner.jobs import LOGS, ROOT, Job, Level, Load, Step
+from tests.runner.sources import binaries, level_of, python_job, python_jobs, read, unit_tests
+from tests.runner.steps import (
     NEWEST, TOOLS, all_clients, build, client, compiles, flights, helper, kafka, kafka_home, moldau,
     released, released_binary, releases, tool, tools, venv,
 )
@@ -54,11 +54,11 @@ def tidy():
                            ["tag_docs", "schema/generate.py", "--schemas", "schema", "--docs",
                             "docs/formats.md", "--check"]):
         yield Job("tidy", name, command, Level.QUICK, tools("check"))
-    for path in ("tests/tiers/runner_test.py", "tools/setup_test.sh", "tools/build_test.py",
+    for path in ("tests/runner/runner_test.py", "tools/setup_test.sh", "tools/build_test.py",
                  "tools/tidy_test.py", "tools/command_docs_test.py",
                  "tests/upgrade/released_test.py"):
         yield Job("tidy", os.path.basename(path), [path], needs=tools("build", "check"))
-    yield Job("tidy", "presets", ["tests/tiers/presets.sh", LOGS / "tidy/presets", "asan", "dev"],
+    yield Job("tidy", "presets", ["tests/runner/presets.sh", LOGS / "tidy/presets", "asan", "dev"],
               needs=tools("build", "check"), load=Load.IDLE)
 
 
@@ -254,7 +254,7 @@ def intake():
     """records over HTTP, OTLP and syslog from real senders, `moldau logs`, examples/logs"""
     needs = [tool("syslog"), venv("opentelemetry", "examples/logs/python.sh"), flights()]
     yield from python_jobs("intake", needs)
-    yield program("intake", "example", sys.executable, "tests/ports.py", 4, "examples/logs/run",
+    yield program("intake", "example", sys.executable, "tests/lib/ports.py", 4, "examples/logs/run",
                   "--folder", LOGS / "intake/example", "--port", needs=needs)
 
 
@@ -275,7 +275,7 @@ def commands():
     yield program("commands", "command_docs", "tools/command_docs.py", "--check", level=Level.QUICK)
     yield program("commands", "metric_docs", "tools/metric_docs.py", "--check")
     # It runs where our packages are not installed.
-    yield program("commands", "linkage", "tests/tiers/linkage.sh", MOLDAU, needs=tools("check"))
+    yield program("commands", "linkage", "tests/runner/linkage.sh", MOLDAU, needs=tools("check"))
     yield program("commands", "commands", "tests/commands/run.py", logs, needs=tools("shells"),
                   is_long=True)
     yield program("commands", "sql", "tests/commands/sql.py", logs)
@@ -404,7 +404,7 @@ def sim():
     sanitized = Job("sim", "sanitized", ["build/fuzz/sim_test"], Level.SECOND,
                     [build("fuzz", "sim_test")], Load.IDLE, is_long=True)
     batches = [worlds("sim", f"worlds/{name}", name, tests=[test],
-                      through=[sys.executable, "tests/tiers/seeds.py", LOGS / f"quick/{name}.log"])
+                      through=[sys.executable, "tests/runner/seeds.py", LOGS / f"quick/{name}.log"])
                for name, test in scenarios().items()]
     batches += [worlds("sim", f"worlds/{name}-on-3", name, "--seeds", "1..10", "--nodes", 3)
                 for name in ("produce-consume", "groups", "consumer-protocol", "topics",
@@ -413,7 +413,7 @@ def sim():
     for name, folder in ("link_search_test", "search"), ("commit_search_test", "commits"):
         yield search_job("sim", name,
                          tests=[test for test in read(f"sim/{folder}/*_test.cc") if test.promises])
-    check = "tests/tiers/sim_checks.sh"
+    check = "tests/runner/sim_checks.sh"
     yield program("sim", "pinned-world", check, "pinned_world", level=Level.QUICK)
     yield program("sim", "every-scenario", check, "every_scenario", *scenarios(), level=Level.QUICK)
     yield Job("sim", "same-worlds", [check, "same_worlds"], Level.SECOND, [optimised, sanitized])
@@ -442,7 +442,7 @@ def fuzz():
 
     def fuzzers(kind, level, sources, *needs):
         def parts():
-            return [Job("fuzz", name, ["tests/tiers/fuzz.sh", name, seconds, LOGS / "fuzz"], level,
+            return [Job("fuzz", name, ["tests/runner/fuzz.sh", name, seconds, LOGS / "fuzz"], level,
                         load=Load.BUSY, seconds_max=seconds + 300)
                     for name, *_ in binaries("fuzz", kind)]
 
@@ -458,7 +458,7 @@ def fuzz():
 
 def fuzzers_link():
     """For ./test changed. Some fuzzers name their files one by one, and so miss a new file."""
-    return Job("fuzz", "link", ["tests/tiers/build.sh", "fuzz", "tier_protocol_fuzz", "tier_fuzz"],
+    return Job("fuzz", "link", ["tests/runner/build.sh", "fuzz", "tier_protocol_fuzz", "tier_fuzz"],
                needs=[build("fuzz", "tier_protocol_fuzz"), build("fuzz", "tier_fuzz")],
                load=Load.IDLE, holds=["fuzz"])
 
@@ -604,7 +604,7 @@ def kubernetes():
 @tier
 def dev():
     """each file compiled by itself, which finds the includes that a unity build hides"""
-    yield Job("dev", "builds", ["tests/tiers/build.sh", "dev"], Level.ALL, tools("build"),
+    yield Job("dev", "builds", ["tests/runner/build.sh", "dev"], Level.ALL, tools("build"),
               Load.IDLE, holds=["compiler", "dev"], seconds_max=4 * 3600)
 
 

@@ -2,8 +2,8 @@
 
 import sys
 
-from jobs import LOGS, ROOT, Job, Level, Load, Step
-from steps import TOOLS, client, flights, helper, kafka, moldau, tool, tools, venv
+from tests.runner.jobs import LOGS, ROOT, Job, Level, Load, Step
+from tests.runner.steps import TOOLS, client, flights, helper, kafka, moldau, tool, tools, venv
 
 TIER = "compatibility"
 TREE = ROOT / "build/compatibility"

@@ -10,8 +10,8 @@ import shutil
 import signal
 import subprocess
 
-import ports
-from polling import wait_for
+from tests.lib import ports
+from tests.lib.polling import wait_for
 
 REALM = "MOLDAU.TEST"
 LOGIN_MODULE = "com.sun.security.auth.module.Krb5LoginModule required"

@@ -10,14 +10,13 @@ import pathlib
 import shutil
 import signal
 import subprocess
-import sys
 import time
 import urllib.error
 import urllib.request
 
+from tests.lib import ports
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests"))
-import ports  # noqa: E402
 
 MOLDAU = os.environ.get("MOLDAU", str(ROOT / "build" / "release" / "moldau"))
 READY_SECONDS_MAX = 60

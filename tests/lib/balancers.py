@@ -12,13 +12,11 @@ import sys
 import urllib.error
 import urllib.request
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "cluster"))
-sys.path.insert(0, str(ROOT / "tests"))
+from tests.lib import ports
+from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, Failure, expect, metric_of
+from tests.lib.polling import wait_for
 
-from harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, Failure, expect, metric_of  # noqa: E402
-from polling import wait_for  # noqa: E402
-import ports  # noqa: E402
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 # HAProxy connects from here, so that a broker can tell it from its clients at 127.0.0.1.
 BALANCER_HOST = "127.0.0.2"
@@ -34,7 +32,6 @@ with socket.create_server(("127.0.0.1", int(sys.argv[1])), backlog=512) as liste
     socket.send_fds(parent, [b"x"], [listener.fileno()])
 parent.recv(1)
 """
-
 
 wait_until = functools.partial(wait_for, seconds=WAIT_SECONDS_MAX, error=Failure)
 

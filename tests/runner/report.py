@@ -4,10 +4,9 @@ import collections
 import re
 import time
 
-import budgets
-import results
-from jobs import LOGS, ROOT
-from scheduler import NO_TIME
+from tests.runner import budgets, results
+from tests.runner.jobs import LOGS, ROOT
+from tests.runner.scheduler import NO_TIME
 
 SILENCE_SECONDS_MAX = 30
 LONGEST_SHOWN = 8

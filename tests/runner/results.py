@@ -3,7 +3,7 @@
 import dataclasses
 import re
 
-from outcomes import INCONCLUSIVE_STATUS
+from tests.lib.outcomes import INCONCLUSIVE_STATUS
 
 COUNT = re.compile(r"^(?:\w+: )?(\d+) passed, (\d+) failed(?:, (\d+) skipped)?", re.MULTILINE)
 NOT_RUN = "!!!! NOT RUN: "

@@ -11,11 +11,10 @@ import signal
 import string
 import time
 
-import processes
-import results
-from jobs import ROOT, Level, Load, Step, with_needs
-from processes import signal_group
-from results import Result
+from tests.runner import processes, results
+from tests.runner.jobs import ROOT, Level, Load, Step, with_needs
+from tests.runner.processes import signal_group
+from tests.runner.results import Result
 
 # Jobs that have timeouts start while their shares of a core add up to less than this for each core.
 # A share leaves out the kernel's threads and the wait for a core, so that nearly fills the cores.

@@ -6,7 +6,7 @@ import socket
 import struct
 import time
 
-from harness import WAIT_SECONDS_MAX
+from tests.lib.harness import WAIT_SECONDS_MAX
 
 NOT_ENOUGH_REPLICAS, INVALID_RECORD = 19, 87
 NO_PRODUCER = (-1, -1, -1)

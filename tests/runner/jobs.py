@@ -4,14 +4,12 @@ import dataclasses
 import enum
 import os
 import pathlib
-import sys
 from collections.abc import Callable, Sequence
+
+from tidylib.claims import Test
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LOGS = ROOT / "build" / "test-logs"
-sys.path += [str(ROOT / "tools"), str(ROOT / "tests")]
-
-from tidylib.claims import Test
 
 
 class Level(enum.IntEnum):

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Tests ./test with made-up jobs: counts, failures, crashes and left-out tests must show."""
 
 import contextlib
@@ -12,19 +12,9 @@ import time
 import unittest
 from unittest import mock
 
-sys.dont_write_bytecode = True
-
-import budgets
-import changed
-import jobs
-import main
-import plan
-import repeats
-import report
-import results
-import scheduler
-from costs import Cost, Costs
-from jobs import Job, Level, Load, Step
+from tests.runner import budgets, changed, jobs, main, plan, repeats, report, results, scheduler
+from tests.runner.costs import Cost, Costs
+from tests.runner.jobs import Job, Level, Load, Step
 
 INCONCLUSIVE = "echo INCONCLUSIVE a: the client has died; exit 75"
 BANNER = "[==========] 9 tests ran.\n"
@@ -205,10 +195,11 @@ class Runs(unittest.TestCase):
 
     def test_a_function_that_is_inconclusive_keeps_its_folder(self):
         (self.folder / "test_made.py").write_text(
-            "import os, outcomes\ndef test_it(folder):\n"
+            "import os\nfrom tests.lib import outcomes\ndef test_it(folder):\n"
             "    if not os.path.exists(f'{folder}.inconclusive'): raise outcomes.Inconclusive('x')")
         self.expect("1 passed, 0 failed, 0 skipped", Job("made", "a", [
-            sys.executable, plan.ROOT / "tests/cluster/run.py", "logs", "--folder", "."]))
+            "env", f"PYTHONPATH=.:{plan.ROOT}", sys.executable, plan.ROOT / "tests/cluster/run.py",
+            "logs", "--folder", "."]))
         self.assertIn("INCONCLUSIVE made/a", self.output)
 
     def test_the_second_pass_waits_for_the_first_to_start(self):
@@ -253,7 +244,7 @@ class Runs(unittest.TestCase):
             return f"mark of s, {mark}: NEVER REACHED"
 
         def later(seeds, script, began=0):
-            return Job("made", "a", [sys.executable, plan.ROOT / "tests/tiers/seeds.py", "first",
+            return Job("made", "a", [sys.executable, plan.ROOT / "tests/runner/seeds.py", "first",
                                      "bash", "-c", f"[ $1 = {seeds} ] && {script}"],
                        environment={"CI_BEGAN": str(began)})
 
@@ -343,7 +334,7 @@ class Commands(unittest.TestCase):
         self.assertRegex(str(titles("tests/clients/java/Teller.java")), r"links/(bank|advice)\.")
         self.assertEqual(titles("tests/packages/admission.py"), {"kubernetes/admission"})
         self.assertIn("network/hung-disk", titles("tests/network/faults.py"))
-        self.assertEqual(len(titles("tests/cluster/harness.py")), changed.USERS_OF_A_FILE_MAX)
+        self.assertEqual(len(titles("tests/lib/harness.py")), changed.USERS_OF_A_FILE_MAX)
         self.assertFalse(titles("tests/README.md") | titles("tests/links/test_deleted.py"))
 
     def test_what_is_left_out_is_said_with_its_command(self):
@@ -361,7 +352,7 @@ class Ports(unittest.TestCase):
         given = []
         for _ in range(2):
             program = self.enterContext(subprocess.Popen(
-                [sys.executable, "-Bc", script], cwd=plan.ROOT / "tests", text=True,
+                [sys.executable, "-Bc", script], cwd=plan.ROOT / "tests/lib", text=True,
                 stdin=subprocess.PIPE, stdout=subprocess.PIPE))
             self.addCleanup(program.kill)
             given += program.stdout.readline().split()

@@ -7,7 +7,7 @@ import pathlib
 import subprocess
 import sys
 
-from jobs import LOGS, Load
+from tests.runner.jobs import LOGS, Load
 
 
 def copy_of(job, number):

@@ -5,14 +5,12 @@ import contextlib
 import gc
 import importlib
 import os
-import pathlib
 import runpy
 import signal
 import sys
 import threading
 import traceback
 
-HERE = pathlib.Path(__file__).resolve().parent
 # Starting Python and importing these is a good part of a short test, so a program for this very
 # Python runs in the fork. It imports the harness itself, because that reads the job's variables.
 for module in ("concurrent.futures", "hashlib", "http.server", "json", "random", "ssl", "tempfile",
@@ -22,12 +20,9 @@ for module in ("concurrent.futures", "hashlib", "http.server", "json", "random",
 
 def run_python(arguments):
     """As `python PROGRAM ARGUMENT...` would, up to the exit status."""
-    for name, loaded in list(sys.modules.items()):
-        if name != "__main__" and (getattr(loaded, "__file__", "") or "").startswith(f"{HERE}/"):
-            del sys.modules[name]
     program = os.path.abspath(arguments[0])
     sys.argv = arguments
-    sys.path[:] = [os.path.dirname(program), *(each for each in sys.path if each != str(HERE))]
+    sys.path[0] = os.path.dirname(program)
     sys.stdout, sys.stderr = sys.__stdout__, sys.__stderr__
     atexit._clear()
     try:

@@ -1,0 +1,1 @@
+"""What the test groups share. README.md lists the modules."""
