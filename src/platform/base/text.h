@@ -1,0 +1,56 @@
+// Small operations on text, for messages and settings. Case is that of ASCII, whatever the locale.
+#pragma once
+
+#include <concepts>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <fmt/core.h>
+
+namespace moldau::base {
+
+// The items with the separator between them. `text_of` may be a function or a member, and returns
+// anything that fmt prints.
+template <class Items, class TextOf = std::identity>
+[[nodiscard]] std::string join(const Items& items, std::string_view separator = ", ",
+                               TextOf text_of = {}) {
+  std::string text;
+  std::string_view before;
+  for (const auto& item : items) {
+    text += std::exchange(before, separator);
+    const auto& shown = std::invoke(text_of, item);
+    if constexpr (std::convertible_to<decltype(shown), std::string_view>) {
+      text += std::string_view(shown);
+    } else {
+      text += fmt::format("{}", shown);
+    }
+  }
+  return text;
+}
+
+[[nodiscard]] constexpr char lower(char c) {
+  return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+}
+[[nodiscard]] constexpr char upper(char c) {
+  return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+}
+[[nodiscard]] std::string lower(std::string_view text);
+[[nodiscard]] std::string upper(std::string_view text);
+
+// As Java's String.trim(), by which Kafka reads settings: control characters count as blanks.
+[[nodiscard]] std::string_view trim(std::string_view text);
+// Removes only these characters from both ends.
+[[nodiscard]] std::string_view trim(std::string_view text, std::string_view blanks);
+
+// "1 topic", "2 topics". Without `many`, the plural is `one` with an s.
+template <std::integral Count>
+[[nodiscard]] std::string counted(Count count, std::string_view one, std::string_view many = {}) {
+  std::string text = std::to_string(count) + ' ';
+  text += count == 1 || many.empty() ? one : many;
+  if (count != 1 && many.empty()) text += 's';
+  return text;
+}
+
+}  // namespace moldau::base
