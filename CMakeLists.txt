@@ -5,7 +5,7 @@ if(NOT CMAKE_CXX_COMPILER AND "$ENV{CXX}" STREQUAL "")
   find_program(CMAKE_CXX_COMPILER NAMES clang++-19 clang++-20 clang++-21 clang++ REQUIRED)
 endif()
 
-project(moldau VERSION 0.21.0 LANGUAGES CXX)
+project(moldau VERSION 0.22.0 LANGUAGES CXX)
 
 include(cmake/toolchain.cmake)
 include(cmake/dependencies.cmake)

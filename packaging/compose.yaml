@@ -7,7 +7,7 @@
 name: moldau
 
 x-node: &node
-  image: moldau:0.21.0
+  image: moldau:0.22.0
   pull_policy: never
   restart: unless-stopped
   stop_grace_period: 2m

@@ -74,7 +74,7 @@ spec:
                   matchLabels: {app: moldau}
       containers:
         - name: moldau
-          image: moldau:0.21.0
+          image: moldau:0.22.0
           # Further variables, such as the key of a bucket.
           envFrom:
             - secretRef: {name: moldau-variables, optional: true}

@@ -3,7 +3,7 @@ apiVersion: v2
 name: moldau
 description: Kafka-compatible broker in C++, one binary
 type: application
-version: 0.21.0
-appVersion: 0.21.0
+version: 0.22.0
+appVersion: 0.22.0
 # The node id comes from the label apps.kubernetes.io/pod-index.
 kubeVersion: ">=1.28.0-0"

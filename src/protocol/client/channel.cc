@@ -15,7 +15,7 @@ namespace moldau::client {
 namespace {
 
 constexpr std::string_view kSoftwareName = "moldau";
-constexpr std::string_view kSoftwareVersion = "0.21.0";
+constexpr std::string_view kSoftwareVersion = "0.22.0";
 constexpr std::int16_t kApiVersionsNewest = 4;
 constexpr std::int16_t kApiVersionsWithTarget = 5;
 // Silence is counted in steps, not by the clock: a loop that was held up does not blame the peer.
