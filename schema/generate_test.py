@@ -220,7 +220,7 @@ class TagTest(unittest.TestCase):
         self.assertIn("get_rest(in, body.a, 12);", text)
 
     def test_a_shared_body_takes_the_number_and_is_fuzzed_for_each_tag(self) -> None:
-        files = tags(TAG + "body A\n  a: int8\n\n# More.\ntag B 19001 since 0.2.0\nin Vote\n"
+        files = tags(TAG + "body A\n  a: int8\n\n# More.\ntag B 19001\nin Vote\n"
                      "body as A\n")
         self.assertIn("a_in(const UnknownTags& tags, std::uint32_t tag);",
                       tag_header.write(files[0]))

@@ -9,7 +9,7 @@ from generator import literal
 from generator.model import SchemaError
 from generator.tag_model import OPAQUE, SCALARS, Body, Tag, TagField, TagFile, TagStruct
 
-TAG = re.compile(r"tag ([A-Z]\w*) ([1-9]\d*) since (\d+\.\d+\.\d+)")
+TAG = re.compile(r"tag ([A-Z]\w*) ([1-9]\d*)(?: since (\d+\.\d+\.\d+))?")
 BODY = re.compile(r"body(?: (request|response))?"
                   rf" (?:({'|'.join(OPAQUE)})|as ([A-Z]\w*)|([A-Z]\w*)(?: (exact|lenient))?)")
 FIELD = re.compile(
@@ -48,9 +48,10 @@ class TagParser:
 
     def statement(self, line: str) -> None:
         if match := TAG.fullmatch(line):
-            self.file.tags.append(Tag(match[1], int(match[2]), match[3], self.comment, self.place))
+            since = match[3] or ""
+            self.file.tags.append(Tag(match[1], int(match[2]), since, self.comment, self.place))
         elif not self.file.tags:
-            raise self.error("expected `tag Name NUMBER since RELEASE`")
+            raise self.error("expected `tag Name NUMBER [since RELEASE]`")
         elif line.startswith("in "):
             self.file.tags[-1].where.append(line.removeprefix("in "))
         elif match := BODY.fullmatch(line):
