@@ -15,7 +15,6 @@ INDEX = "docs/README.md"
 FOR_USERS = re.compile(r"docs/(using/|operating/|reference/|(concepts|guarantees|known-faults)\.)")
 FOR_CONTRIBUTORS = re.compile(r"(src|cmd|sim|tests|tools|docs/internals)(/|$)|.*/RULES\.md"
                               r"|docs/(architecture|formats|modules)\.md|CONTRIBUTING\.md")
-POINTER_LINES_MAX = 2
 FENCED = re.compile(r"^ *```.*?^ *```", re.MULTILINE | re.DOTALL)
 CODE = re.compile(r"`[^`\n]*`")
 LINK = re.compile(r"(?:\]\(|^\[[^]\n]+\]: +)(?![a-z]+:)([^)\s]+)", re.MULTILINE)
@@ -56,17 +55,10 @@ def references(source: Source) -> Iterator[tuple[int, str, str]]:
             yield source.text.count("\n", 0, found.start()) + 1, path, anchor
 
 
-def only_points_onward(page: Source) -> bool:
-    """Such a page stays at a path that the messages of a release print."""
-    lines = [line for line in page.text.splitlines() if line and not line.startswith("#")]
-    return 0 < len(lines) <= POINTER_LINES_MAX and all(LINK.search(line) for line in lines)
-
-
 def check_indexes(sources: dict[str, Source]) -> Iterator[Finding]:
     """A page belongs into the README.md of its folder, or without one into the manual's."""
-    for path, page in sources.items():
-        is_page = path.startswith("docs/") and path.endswith(".md") and path != INDEX
-        if is_page and not only_points_onward(page):
+    for path in sources:
+        if path.startswith("docs/") and path.endswith(".md") and path != INDEX:
             beside = posixpath.dirname(path) + "/README.md"
             index = beside if beside in sources and beside != path else INDEX
             if index in sources and all(path != to for _, to, _ in references(sources[index])):

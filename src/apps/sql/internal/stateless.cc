@@ -49,7 +49,7 @@ Result<void> check_stateless(sqlite3* database, std::string_view sql,
               "records: " +
                   state +
                   ". Run it once, without --follow and --into, or use Kafka Streams, Spark or "
-                  "Flink: see `moldau help docs/using/patterns.md`");
+                  "Flink: see `moldau help docs/using/applications.md`");
 }
 
 }  // namespace moldau::sql::internal
