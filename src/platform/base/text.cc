@@ -1,6 +1,13 @@
 #include "base/text.h"
 
+#include <algorithm>
+
 namespace moldau::base {
+
+void append_listed(std::string& list, std::string_view item, std::string_view separator) {
+  if (!list.empty()) list += separator;
+  list += item;
+}
 
 std::string lower(std::string_view text) {
   std::string changed(text);
@@ -12,6 +19,10 @@ std::string upper(std::string_view text) {
   std::string changed(text);
   for (char& c : changed) c = upper(c);
   return changed;
+}
+
+bool same_in_any_case(std::string_view a, std::string_view b) {
+  return std::ranges::equal(a, b, [](char x, char y) { return lower(x) == lower(y); });
 }
 
 std::string_view trim(std::string_view text) {

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <concepts>
+#include <cstddef>
 #include <functional>
+#include <ranges>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -30,6 +32,17 @@ template <class Items, class TextOf = std::identity>
   return text;
 }
 
+// "a, b, c and 4 more".
+template <class Items, class TextOf = std::identity>
+[[nodiscard]] std::string join_some(const Items& items, std::size_t most, TextOf text_of = {}) {
+  const std::string text = join(std::views::take(items, most), ", ", text_of);
+  return items.size() > most ? fmt::format("{} and {} more", text, items.size() - most) : text;
+}
+
+// For a list that grows item by item. An empty list gets no separator, so unlike join() this drops
+// empty items at the front.
+void append_listed(std::string& list, std::string_view item, std::string_view separator = ", ");
+
 [[nodiscard]] constexpr char lower(char c) {
   return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
 }
@@ -38,19 +51,25 @@ template <class Items, class TextOf = std::identity>
 }
 [[nodiscard]] std::string lower(std::string_view text);
 [[nodiscard]] std::string upper(std::string_view text);
+[[nodiscard]] bool same_in_any_case(std::string_view a, std::string_view b);
 
 // As Java's String.trim(), by which Kafka reads settings: control characters count as blanks.
 [[nodiscard]] std::string_view trim(std::string_view text);
 // Removes only these characters from both ends.
 [[nodiscard]] std::string_view trim(std::string_view text, std::string_view blanks);
+inline constexpr std::string_view kWhitespace = " \t\r\n";
 
-// "1 topic", "2 topics". Without `many`, the plural is `one` with an s.
+// The word that agrees with the count. Without `many`, the plural is `one` with an s.
+template <std::integral Count>
+[[nodiscard]] std::string plural(Count count, std::string_view one, std::string_view many = {}) {
+  if (count == 1) return std::string(one);
+  return many.empty() ? std::string(one) + 's' : std::string(many);
+}
+
+// "1 topic", "2 topics".
 template <std::integral Count>
 [[nodiscard]] std::string counted(Count count, std::string_view one, std::string_view many = {}) {
-  std::string text = std::to_string(count) + ' ';
-  text += count == 1 || many.empty() ? one : many;
-  if (count != 1 && many.empty()) text += 's';
-  return text;
+  return std::to_string(count) + ' ' + plural(count, one, many);
 }
 
 }  // namespace moldau::base

@@ -20,9 +20,23 @@ TEST(Text, JoinPrintsNumbersAndMembers) {
   EXPECT_EQ(join(sizes, " ", [](const auto& size) { return size.first + "!"; }), "a! b!");
 }
 
+TEST(Text, JoinSomeCountsTheItemsThatItLeavesOut) {
+  EXPECT_EQ(join_some(std::vector{1, 2}, 2), "1, 2");
+  EXPECT_EQ(join_some(std::vector{1, 2, 3}, 2), "1, 2 and 1 more");
+}
+
+TEST(Text, AnEmptyListGetsNoSeparator) {
+  std::string list;
+  for (const char* item : {"", "a", "", "b"}) append_listed(list, item, ",");
+  EXPECT_EQ(list, "a,,b");
+}
+
 TEST(Text, OnlyAsciiLettersChangeTheirCase) {
   EXPECT_EQ(lower("@AZ[\xc3\x84"), "@az[\xc3\x84");
   EXPECT_EQ(upper("`az{\xc3\xa4"), "`AZ{\xc3\xa4");
+  EXPECT_TRUE(same_in_any_case("Basic", "bASIC"));
+  EXPECT_FALSE(same_in_any_case("a@", "a`"));
+  EXPECT_FALSE(same_in_any_case("a", "ab"));
 }
 
 TEST(Text, TrimRemovesControlCharactersUnlessTheBlanksAreNamed) {
