@@ -368,22 +368,9 @@ def with_promises(rows, listed, path, text):
     return change
 
 
-# name: (whether it is reported; the text of a page that the index lacks)
-UNLISTED_PAGES = {
-    "pointer outside the index": (False, "# A\n\nSee [b](modules.md).\n"),
-    "pointer with a section": (False, "# A\n\n[b](modules.md)\n\n## C\n\n[d](modules.md)\n"),
-    "pointer with text of its own": (True, "# A\n\nSee [b](modules.md).\nA fact.\n"),
-    "long page of links": (True, "# A\n\n" + "See [b](modules.md).\n" * 3),
-    "page of a title alone": (True, "# A\n"),
-}
-
-
-def with_unlisted_page(text):
-    def change(root):
-        write(root, "docs/README.md", "[a](modules.md)\n")
-        write(root, "docs/a.md", text)
-
-    return change
+def with_unlisted_page(root):
+    write(root, "docs/README.md", "[a](modules.md)\n")
+    write(root, "docs/a.md", "# A\n\nSee [b](modules.md).\n")
 
 
 METHOD = "void A::f() {}\n"
@@ -443,8 +430,7 @@ def run():
         yield name, "class-spread" if is_reported else None, spread_findings(*case)
     for name, (is_reported, *case) in PROMISES.items():
         yield name, "promise" if is_reported else None, findings(with_promises(*case))
-    for name, (is_reported, text) in UNLISTED_PAGES.items():
-        yield name, "reference" if is_reported else None, findings(with_unlisted_page(text))
+    yield "page outside the index", "reference", findings(with_unlisted_page)
     yield "clean tree", None, findings(lambda root: None)
     for name, (rule, path, text) in CASES.items():
         change = lambda root, path=path, text=text: write(root, path, text)  # noqa: E731

@@ -148,7 +148,7 @@ def sql_mistakes(client):
             (("DROP TABLE source",), "only queries"),
             (("--from", "end", "SELECT 1"), "--from is for"),
             (("--into", "never", "SELECT value FROM source"), "--group"),
-            (("--follow", *into, "SELECT count(*) AS value FROM source"), "docs/using/patterns.md"),
+            (("--follow", *into, "SELECT count(*) AS value FROM source"), "using/applications.md"),
             ((*into, "SELECT value AS stake FROM source"), "json_object"),
             (("--into", "source", "--group", "g", "SELECT value FROM source"), "another topic"),
             ((), "there is no query")):
