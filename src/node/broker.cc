@@ -17,13 +17,13 @@
 #include "node/locate_metadata_log.h"
 #include "node/move_groups.h"
 #include "node/plain_tokens.h"
-#include "node/random_uuid.h"
 #include "node/storage_options.h"
 #include "node/topic_rules.h"
 #include "peers/fresh_names.h"
 #include "quorum/open_quorum.h"
 #include "rt/call.h"
 #include "rt/credential.h"
+#include "rt/random.h"
 #include "rt/sleep.h"
 #include "wire/controller_registration_request.h"
 #include "wire/controller_registration_response.h"
@@ -169,7 +169,7 @@ rt::Task<StartResult<void>> Broker::start() {
 }
 
 rt::Task<StartResult<void>> Broker::bring_up() {
-  incarnation_ = random_uuid(loop0());
+  incarnation_ = rt::random_uuid(loop0());
   CO_TRY(object_stores_.check_settings());
   CO_TRY(co_await load_security());
   stage_ = "opening its data directories";

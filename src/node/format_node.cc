@@ -5,12 +5,13 @@
 #include <memory>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "controller/bootstrap.h"
 #include "node/first_request.h"
 #include "node/locate_metadata_log.h"
-#include "node/random_uuid.h"
 #include "quorum/named_nodes.h"
 #include "raft/snapshot.h"
+#include "rt/random.h"
 #include "security/scram.h"
 #include "storage/data_directory.h"
 #include "storage/format.h"
@@ -104,11 +105,11 @@ std::expected<base::SharedBytes, std::string> bootstrap_bytes(const FormatReques
 std::expected<void, std::string> add_users_of_settings(rt::Loop& loop,
                                                        const config::BrokerConfig& config,
                                                        FormatRequest& request) {
-  std::string_view rest = config::trim(config.layers.get("moldau.format.users").value_or(""));
+  std::string_view rest = base::trim(config.layers.get("moldau.format.users").value_or(""));
   while (!rest.empty()) {
     // A password may have a semicolon.
     const std::string_view text = rest.substr(0, std::min(rest.find("];"), rest.size()) + 1);
-    rest = config::trim(rest.substr(std::min(text.size() + 1, rest.size())));
+    rest = base::trim(rest.substr(std::min(text.size() + 1, rest.size())));
     std::array<std::byte, security::kScramRandomBytes> salt{};
     loop.fill_random(salt);
     auto user = security::parse_add_scram(text, base::as_text(salt));
@@ -251,7 +252,7 @@ rt::Task<std::expected<void, std::string>> format_one(
   storage::FormatOptions options{.path = directory,
                                  .cluster_id = request.cluster_id,
                                  .node_id = config.node_id,
-                                 .directory_id = base::DirectoryId(random_uuid(loop)),
+                                 .directory_id = base::DirectoryId(rt::random_uuid(loop)),
                                  .bootstrap_checkpoint = std::move(bootstrap),
                                  .metadata_checkpoint = std::nullopt};
   if (directory == config.metadata_log.dir) {
@@ -278,7 +279,7 @@ std::vector<std::string> data_directories(const config::BrokerConfig& config) {
   return directories;
 }
 
-std::string random_cluster_id(rt::Loop& loop) { return random_uuid(loop).to_string(); }
+std::string random_cluster_id(rt::Loop& loop) { return rt::random_uuid(loop).to_string(); }
 
 rt::Task<std::expected<FormatOutcome, std::string>> format_node(rt::Loop& loop,
                                                                 const config::BrokerConfig& config,

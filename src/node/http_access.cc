@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "base/base64.h"
+#include "base/text.h"
 #include "server/logins.h"
 
 namespace moldau::broker {
@@ -30,13 +31,11 @@ bool names_this_machine(std::string_view header) {
   return header.empty() || host == "localhost" || is_loopback_address(host);
 }
 
-// What follows the scheme in an Authorization header; `scheme` is in lower case.
+// What follows the scheme in an Authorization header.
 std::optional<std::string> credentials_of(std::string_view header, std::string_view scheme) {
   const std::size_t space = header.find(' ');
   const std::size_t value = header.find_first_not_of(' ', space);
-  const auto lower = [](unsigned char c) { return static_cast<char>(std::tolower(c)); };
-  if (value == std::string_view::npos ||
-      !std::ranges::equal(header.substr(0, space), scheme, {}, lower)) {
+  if (value == std::string_view::npos || !base::same_in_any_case(header.substr(0, space), scheme)) {
     return std::nullopt;
   }
   return std::string(header.substr(value));

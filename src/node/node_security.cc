@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "client/credentials.h"
 #include "client/tls_keys.h"
 #include "config/tls_settings.h"
@@ -38,8 +39,8 @@ std::optional<std::string> lost_name(const rt::Certificate& before, const rt::Ce
                                      const config::Listener& listener) {
   const auto allows = [&](std::string_view key) {
     const auto found = config::listener_value(layers, listener, key);
-    return found && (config::trim(found->value).starts_with('t') ||
-                     config::trim(found->value).starts_with('T'));
+    return found &&
+           (base::trim(found->value).starts_with('t') || base::trim(found->value).starts_with('T'));
   };
   if (before.subject != after.subject && !allows("ssl.allow.dn.changes")) {
     return "the new certificate is for " + after.subject + " and the old one for " +
@@ -63,16 +64,16 @@ std::string lapsed_key(const config::Layers& layers, const config::Listener& lis
     return found;
   };
   if (const auto auth = stored("ssl.client.auth");
-      auth && config::trim(auth->value) == "required" &&
+      auth && base::trim(auth->value) == "required" &&
       taken.client_auth != rt::TlsClientAuth::kRequired) {
     return auth->name;
   }
   if (taken.client_auth == rt::TlsClientAuth::kNone) return {};
   if (const auto text = stored("ssl.truststore.certificates")) {
-    return trust.content && trust.content->reveal() == config::trim(text->value) ? "" : text->name;
+    return trust.content && trust.content->reveal() == base::trim(text->value) ? "" : text->name;
   }
   const auto file = stored("ssl.truststore.location");
-  return file && trust.path != config::trim(file->value) ? file->name : "";
+  return file && trust.path != base::trim(file->value) ? file->name : "";
 }
 
 }  // namespace

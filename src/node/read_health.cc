@@ -8,6 +8,7 @@
 #include "apis/append.h"
 #include "apis/health.h"
 #include "base/restart_level.h"
+#include "base/text.h"
 #include "metadata/rack_rules.h"
 #include "node/broker.h"
 #include "node/read_rack_loss.h"
@@ -32,7 +33,7 @@ std::string aside_text(const storage::Storage& storage, const std::string& direc
   for (std::size_t i = 0; i < files.size(); ++i) {
     bytes += files[i]->bytes;
     if (i < kHealthExamplesMax)
-      names += (i == 0 ? "" : ", ") + files[i]->path.substr(directory.size() + 1);
+      base::append_listed(names, files[i]->path.substr(directory.size() + 1));
   }
   return "files that are set aside take " + std::to_string(bytes) + " bytes (" + names +
          (files.size() > kHealthExamplesMax ? ", ...)" : ")");

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "base/text.h"
 #include "config/stored_checks.h"
 #include "security/sasl_text.h"
 
@@ -14,7 +15,7 @@ bool stores_list_without(const config::Layers& layers, std::string_view key,
   const auto stored = layers.dynamic_broker.find(key);
   return stored != layers.dynamic_broker.end() &&
          std::ranges::none_of(config::split_list(stored->second), [&](const std::string& entry) {
-           return security::ascii_lower(entry).starts_with(security::ascii_lower(start));
+           return base::lower(entry).starts_with(base::lower(start));
          });
 }
 

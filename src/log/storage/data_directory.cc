@@ -4,11 +4,12 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/text.h"
+#include "rt/random.h"
 #include "storage/fork.h"
 #include "storage/format.h"
 #include "storage/internal/dirs/checkpoint_file.h"
 #include "storage/internal/own_file.h"
-#include "storage/internal/random_id.h"
 #include "storage/internal/text.h"
 
 namespace moldau::storage {
@@ -34,8 +35,8 @@ base::BrokerEpoch parse_broker_epoch(std::string_view text) {
   if (key == std::string_view::npos) return none;
   const std::size_t colon = text.find(':', key);
   if (colon == std::string_view::npos) return none;
-  std::string_view rest = internal::trimmed(text.substr(colon + 1));
-  rest = internal::trimmed(rest.substr(0, rest.find_first_of(",}")));
+  std::string_view rest = base::trim(text.substr(colon + 1), internal::kFileBlanks);
+  rest = base::trim(rest.substr(0, rest.find_first_of(",}")), internal::kFileBlanks);
   return base::BrokerEpoch(internal::parse_number<std::int64_t>(rest).value_or(-1));
 }
 
@@ -143,7 +144,7 @@ rt::Task<Result<void>> DataDirectory::load_meta() {
     co_return refuse("directory.id " + meta_.directory_id->to_string() + " is reserved");
   }
   id_is_new_ = !meta_.directory_id.has_value();
-  if (id_is_new_) meta_.directory_id = base::DirectoryId(internal::random_id(*loop_));
+  if (id_is_new_) meta_.directory_id = base::DirectoryId(rt::random_uuid(*loop_));
   id_ = *meta_.directory_id;
   co_return Result<void>();
 }

@@ -12,6 +12,7 @@
 #include "record/control.h"
 #include "record/filter.h"
 #include "rt/call.h"
+#include "rt/random.h"
 #include "rt/work.h"
 #include "storage/internal/cleaner/batch_chunks.h"
 #include "storage/internal/log/deferred_writes.h"
@@ -23,7 +24,6 @@
 #include "storage/internal/log/tier_state.h"
 #include "storage/internal/log/txn_index.h"
 #include "storage/internal/own_file.h"
-#include "storage/internal/random_id.h"
 #include "storage/internal/store_state.h"
 #include "storage/log.h"
 
@@ -71,7 +71,7 @@ class ForkStaging {
         truncations_(log->truncations),
         partition_{.topic = terms_.name, .partition = log->partition.partition},
         path_(parent() + "/" +
-              suffixed_directory_name(partition_, internal::random_id(*log->store->loop),
+              suffixed_directory_name(partition_, rt::random_uuid(*log->store->loop),
                                       kUnfinishedForkSuffix)) {}
 
   rt::Task<Result<StagedFork>> run();
@@ -459,11 +459,10 @@ rt::Task<Result<StagedFork>> stage_fork(Log* source, ForkSpec terms, ForkProgres
 rt::Task<Result<bool>> remove_staged_fork(rt::Loop* loop, std::string path) {
   rt::Disk& disk = loop->disk();
   const std::string parent = rt::parent_of(path);
-  const std::string doomed =
-      parent + "/" +
-      suffixed_directory_name(
-          {.topic = base::TopicName("fork"), .partition = base::PartitionIndex(0)},
-          internal::random_id(*loop), kUnfinishedForkSuffix);
+  const std::string doomed = parent + "/" +
+                             suffixed_directory_name({.topic = base::TopicName("fork"),
+                                                      .partition = base::PartitionIndex(0)},
+                                                     rt::random_uuid(*loop), kUnfinishedForkSuffix);
   const auto renamed = co_await disk.rename(path, doomed);
   if (!renamed && renamed.error().code == rt::IoErrorCode::kNotFound) co_return false;
   if (!renamed) co_return io_error("remove", path, renamed.error());

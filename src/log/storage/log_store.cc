@@ -10,6 +10,7 @@
 #include "base/restart_level.h"
 #include "base/result.h"
 #include "rt/call.h"
+#include "rt/random.h"
 #include "rt/sleep.h"
 #include "storage/internal/dirs/log_move.h"
 #include "storage/internal/file_names.h"
@@ -19,7 +20,6 @@
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/producer_room.h"
 #include "storage/internal/log/tier_state.h"
-#include "storage/internal/random_id.h"
 #include "storage/internal/recovery/log_mending.h"
 #include "storage/internal/store_state.h"
 
@@ -285,7 +285,7 @@ rt::Task<Result<std::string>> rename_away(StoreState& store, const DataDirectory
   const std::string& parent = directory.path();
   const std::string path = directory.partition_path(partition);
   const std::string target =
-      parent + "/" + suffixed_directory_name(partition, internal::random_id(*store.loop), suffix);
+      parent + "/" + suffixed_directory_name(partition, rt::random_uuid(*store.loop), suffix);
   const auto renamed = co_await store.loop->disk().rename(path, target);
   if (!renamed) co_return io_error("rename", path, renamed.error());
   // A topic has many partitions, and all go at once.

@@ -1,6 +1,7 @@
 #include "storage/meta_properties.h"
 
 #include "base/crc32c.h"
+#include "base/text.h"
 #include "storage/internal/text.h"
 
 namespace moldau::storage {
@@ -81,13 +82,13 @@ std::expected<MetaProperties, std::string> MetaProperties::parse(std::string_vie
   MetaProperties meta;
   RawValues raw;
   while (!text.empty()) {
-    const std::string_view line = internal::trimmed(internal::take_line(text));
+    const std::string_view line = base::trim(internal::take_line(text), internal::kFileBlanks);
     if (line.empty() || line.front() == '#' || line.front() == '!') continue;
     const std::size_t split = line.find_first_of("=:");
-    const std::string_view key = internal::trimmed(line.substr(0, split));
+    const std::string_view key = base::trim(line.substr(0, split), internal::kFileBlanks);
     const std::string_view value = split == std::string_view::npos
                                        ? std::string_view{}
-                                       : internal::trimmed(line.substr(split + 1));
+                                       : base::trim(line.substr(split + 1), internal::kFileBlanks);
     if (const auto taken = take_value(key, value, raw, meta); !taken) {
       return std::unexpected(taken.error());
     }

@@ -5,6 +5,7 @@
 
 #include "base/number_text.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "config/providers.h"
 #include "config/table.h"
 #include "config/value.h"
@@ -25,10 +26,10 @@ class MechanismKeys {
  public:
   MechanismKeys(const config::Layers& layers, std::string_view listener, std::string_view mechanism)
       : layers_(&layers),
-        listener_(security::ascii_lower(listener)),
+        listener_(base::lower(listener)),
         mechanism_(mechanism),
         of_listener_("listener.name." + listener_ + "."),
-        of_mechanism_(of_listener_ + security::ascii_lower(mechanism) + ".") {}
+        of_mechanism_(of_listener_ + base::lower(mechanism) + ".") {}
 
   [[nodiscard]] std::optional<std::string> set(std::string_view key) const {
     const std::string name(key);
@@ -45,7 +46,7 @@ class MechanismKeys {
   }
   [[nodiscard]] std::string text(std::string_view key) const {
     const std::string value = get(key).value_or("");
-    return std::string(security::without_blanks(value));
+    return std::string(base::trim(value, base::kWhitespace));
   }
   [[nodiscard]] std::int64_t number(std::string_view key) const {
     return base::parse_integer(text(key)).value_or(0);
@@ -54,13 +55,13 @@ class MechanismKeys {
     return std::clamp(base::Milliseconds64(number(key)), base::Milliseconds64(0), kLoginTimeMax);
   }
   [[nodiscard]] bool is_true(std::string_view key) const {
-    return security::ascii_lower(text(key)) == "true";
+    return base::lower(text(key)) == "true";
   }
   [[nodiscard]] std::vector<std::string> list(std::string_view key) const {
     std::vector<std::string> words;
     const std::string all = text(key);
     for (const std::string_view part : security::split_at(all, ',')) {
-      std::string word(security::without_blanks(part));
+      std::string word(base::trim(part, base::kWhitespace));
       if (!word.empty() && std::ranges::find(words, word) == words.end()) {
         words.push_back(std::move(word));
       }
@@ -217,7 +218,7 @@ LoginRead read_keytab_and_rules(const MechanismKeys& keys, const security::JaasE
         entry.module + " with the options keyTab and principal");
   }
   constexpr std::string_view kFile = "file:";
-  if (security::ascii_lower(keytab.path).starts_with(kFile)) keytab.path.erase(0, kFile.size());
+  if (base::lower(keytab.path).starts_with(kFile)) keytab.path.erase(0, kFile.size());
   auto rules = security::KerberosRules::parse(keys.list(security::kKerberosRulesKey));
   if (!rules)
     return std::unexpected(std::string(security::kKerberosRulesKey) + ": " + rules.error());
@@ -323,7 +324,7 @@ bool mentions_plain_user(const config::Layers& layers, const JaasFile& file,
                          const std::string& listener, const std::string& user) {
   const std::string mechanisms =
       MechanismKeys(layers, listener, "").text("sasl.enabled.mechanisms");
-  if (!security::ascii_lower(mechanisms).contains("plain")) return false;
+  if (!base::lower(mechanisms).contains("plain")) return false;
   const MechanismKeys keys(layers, listener, security::kPlainMechanism);
   const std::string option = "user_" + user;
   const std::string text = keys.text(kJaasConfigKey);

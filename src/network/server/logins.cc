@@ -7,6 +7,7 @@
 
 #include "base/base64.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "base/text_file.h"
 #include "config/principal.h"
 #include "config/properties.h"
@@ -37,8 +38,7 @@ rt::Task<JaasFile> read_jaas_file(rt::Loop* loop, std::string path) {
 }
 
 bool has_unusable_listener(const config::Layers& layers, const std::string& listener) {
-  return security::ascii_lower(layers.get("listeners").value_or(""))
-             .contains(security::ascii_lower(listener) + ":") &&
+  return base::lower(layers.get("listeners").value_or("")).contains(base::lower(listener) + ":") &&
          !config::load_anew(layers).ok();
 }
 
@@ -51,7 +51,7 @@ bool nodes_use_kerberos_at(const config::BrokerConfig& config, const ListenerLog
   if (!of_controllers && listener.name != config.network.inter_broker_listener) return false;
   const auto mechanism = config.layers.get(of_controllers ? "sasl.mechanism.controller.protocol"
                                                           : "sasl.mechanism.inter.broker.protocol");
-  return !mechanism || security::without_blanks(*mechanism) == security::kKerberosMechanism;
+  return !mechanism || base::trim(*mechanism, base::kWhitespace) == security::kKerberosMechanism;
 }
 
 // Without their name the nodes would refuse each other, and no quorum could undo the change.

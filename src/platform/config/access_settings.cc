@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/text.h"
 #include "config/internal/values_reader.h"
 #include "config/principal.h"
 
@@ -14,9 +15,7 @@ std::vector<std::string> parse_super_users(std::string_view text) {
   while (!text.empty()) {
     const std::string_view user = text.substr(0, text.find(';'));
     text.remove_prefix(std::min(text.size(), user.size() + 1));
-    const std::size_t first = user.find_first_not_of(" \t");
-    if (first == std::string_view::npos) continue;
-    users.emplace_back(user.substr(first, user.find_last_not_of(" \t") + 1 - first));
+    if (const auto name = base::trim(user, " \t"); !name.empty()) users.emplace_back(name);
   }
   return users;
 }
@@ -51,7 +50,7 @@ void read_early_listeners(ValuesReader& values, const NetworkConfig& network,
                           AccessSettings& access) {
   access.early_listeners = values.list("early.start.listeners");
   for (std::string& name : access.early_listeners) {
-    for (char& c : name) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+    name = base::upper(name);
     const bool known =
         has_listener(network, [&](const Listener& listener) { return listener.name == name; }) ||
         std::ranges::count(network.controller_listener_names, name) > 0;

@@ -3,6 +3,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/text.h"
 #include "config/internal/variable_reader.h"
 
 namespace moldau::config {
@@ -22,7 +23,7 @@ void apply_aws_variables(const Values& environment, Properties& properties) {
   // As in AWS's tools, any other value means false.
   const auto take_if_true = [&](std::string_view variable, const std::string& name) {
     const auto found = environment.find(variable);
-    if (found == environment.end() || internal::in_lower_case(found->second) != "true") return;
+    if (found == environment.end() || base::lower(found->second) != "true") return;
     if (!has(name)) properties.set("moldau.tier.s3." + name, "true");
   };
   take_if_true("AWS_USE_FIPS_ENDPOINT", "fips");

@@ -7,6 +7,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/text.h"
 #include "config/internal/values_reader.h"
 #include "config/memory_budget.h"
 #include "config/rack_settings.h"
@@ -58,15 +59,6 @@ std::optional<Problem> judge_unknown(const std::string& key, int line, bool sugg
   return Problem{.kind = Problem::Kind::kUnknownKey, .key = key, .message = message, .line = line};
 }
 
-// As Listener has it, from a key's prefix, which has it in lower case.
-std::string listener_name(std::string_view prefix) {
-  std::string name(prefix);
-  std::ranges::transform(name, name.begin(), [](char c) {
-    return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
-  });
-  return name;
-}
-
 // The strongest layer counts for each of a listener's limits. A value that does not parse counts as
 // not set.
 std::map<std::string, ListenerLimits> resolve_listeners(const Layers& layers) {
@@ -78,7 +70,7 @@ std::map<std::string, ListenerLimits> resolve_listeners(const Layers& layers) {
       const auto value = parse_value(*find_key(Scope::kBroker, split->key), text);
       const auto* number = value ? std::get_if<std::int64_t>(&*value) : nullptr;
       if (number == nullptr) continue;
-      ListenerLimits& listener = limits[listener_name(split->listener)];
+      ListenerLimits& listener = limits[base::upper(split->listener)];
       (split->key == "max.connections" ? listener.count_max : listener.a_second_max) =
           static_cast<std::int32_t>(*number);
     }
@@ -114,11 +106,11 @@ std::optional<Problem> judge(const std::string& name, const Property& property,
   if (!split) return std::nullopt;
   if (const auto why = no_listener_effect(*split)) return no_effect(name, *why, property.line);
   const auto is_meant = [&](const Listener& listener) {
-    return listener.name == listener_name(split->listener);
+    return listener.name == base::upper(split->listener);
   };
   if (std::ranges::any_of(network.broker_listeners, is_meant)) return std::nullopt;
   if (is_security_key(split->key)) {
-    const std::string meant = listener_name(split->listener);
+    const std::string meant = base::upper(split->listener);
     const bool known = std::ranges::count(network.controller_listener_names, meant) > 0 ||
                        meant == network.inter_broker_listener ||
                        (network.http_tls && is_meant(http_tls_listener())) ||

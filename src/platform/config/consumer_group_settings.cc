@@ -5,6 +5,7 @@
 #include <cctype>
 #include <string_view>
 
+#include "base/text.h"
 #include "config/internal/values_reader.h"
 
 namespace moldau::config::internal {
@@ -39,16 +40,8 @@ std::vector<std::string> built_in_assignors(const std::vector<std::string>& name
 }
 
 bool has_word(const std::vector<std::string>& words, std::string_view lower_case) {
-  return std::ranges::any_of(words, [&](const std::string& word) {
-    return std::ranges::equal(word, lower_case, {},
-                              [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  });
-}
-
-std::string joined_by_commas(const std::vector<std::string>& words) {
-  std::string list;
-  for (const std::string& word : words) list += (list.empty() ? "" : ",") + word;
-  return list;
+  return std::ranges::any_of(
+      words, [&](const std::string& word) { return base::same_in_any_case(word, lower_case); });
 }
 
 }  // namespace
@@ -102,7 +95,7 @@ void read_streams_groups(ValuesReader& values, StreamsGroupSettings& groups) {
   groups.standbys = values.int32("group.streams.num.standby.replicas");
   groups.standbys_max = values.int32("group.streams.max.standby.replicas");
   groups.acceptable_recovery_lag = values.int64("group.streams.acceptable.recovery.lag");
-  groups.rack_tags = joined_by_commas(values.list("group.streams.rack.aware.assignment.tags"));
+  groups.rack_tags = join_list(values.list("group.streams.rack.aware.assignment.tags"));
   groups.enabled = has_word(values.list("group.coordinator.rebalance.protocols"), "streams");
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
 #include "config/rack_settings.h"
 #include "config/stored_checks.h"
 #include "config/table.h"
@@ -181,7 +182,7 @@ std::vector<Entry> describe_client_metrics(const Layers& broker, const Values& v
     const auto text = key.default_text();
     entry.value = shown(key, own ? own : std::optional(std::string(text.value_or(""))));
     fill(entry, key, own, Source::kClientMetrics);
-    if (trim(broker.get("moldau.client.metrics.topic").value_or("")).empty()) {
+    if (base::trim(broker.get("moldau.client.metrics.topic").value_or("")).empty()) {
       add_reason_without_effect(entry, "moldau.client.metrics.topic is not set");
     }
     entries.push_back(std::move(entry));

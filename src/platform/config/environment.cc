@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/text.h"
 #include "config/image_variables.h"
 #include "config/internal/variable_reader.h"
 #include "config/table.h"
@@ -20,7 +21,7 @@ std::string key_of_variable(std::string_view name) {
     key += underscores > 0 ? kByUnderscores[underscores - 1] : name[0];
     name.remove_prefix(std::max(underscores, 1UZ));
   }
-  return internal::in_lower_case(key);
+  return base::lower(key);
 }
 
 // People write SASL_SSL and SCRAM_SHA_256 within a variable's name with single underscores. A key
@@ -78,7 +79,7 @@ std::string without_escapes(std::string_view key, const std::string& value) {
 
 // Compose files leave a variable empty to say nothing. Only for texts is that a value.
 bool says_nothing(const Key* key, std::string_view value) {
-  return key != nullptr && trim(value).empty() &&
+  return key != nullptr && base::trim(value).empty() &&
          (key->name == "log.dir" ||
           (key->type != Type::kString && key->type != Type::kList && key->type != Type::kPassword));
 }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/text.h"
 #include "config/table.h"
 #include "config/value.h"
 
@@ -41,7 +42,7 @@ std::optional<std::string_view> unenforced_guard(std::string_view broker_name,
   const Key* key = find_broker_key(broker_name);
   if (key == nullptr) return std::nullopt;
   const auto* guard = std::ranges::find(kJavaGuards, key->name, &JavaGuard::key);
-  value = trim(value);
+  value = base::trim(value);
   if (guard == std::end(kJavaGuards) || value.empty() || value == key->default_text() ||
       std::ranges::count(split_list(guard->built_in), value) > 0) {
     return std::nullopt;

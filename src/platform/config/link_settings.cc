@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "base/number_text.h"
+#include "base/text.h"
 
 namespace moldau::config {
 namespace {
@@ -90,10 +91,7 @@ std::vector<base::Offset> offsets_of(std::string_view text) {
 }
 
 std::optional<std::string> offsets_text(const std::vector<base::Offset>& offsets) {
-  std::string text;
-  for (const base::Offset offset : offsets) {
-    text += (text.empty() ? "" : ",") + std::to_string(offset.value());
-  }
+  std::string text = base::join(offsets, ",", &base::Offset::value);
   if (text.size() > kOffsetsTextBytesMax) return std::nullopt;
   return text;
 }

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/text.h"
 #include "config/layers.h"
 
 namespace moldau::config {
@@ -20,9 +21,7 @@ Values needed_settings(OwnRecords records) {
 }
 
 std::string listed_settings(const Values& values) {
-  std::string text;
-  for (const auto& [key, value] : values) text += (text.empty() ? "" : ", ") + key + "=" + value;
-  return text;
+  return base::join(values, ", ", [](const auto& each) { return each.first + "=" + each.second; });
 }
 
 // A coordinator loads only what is on the disk, so no tier may take that over.

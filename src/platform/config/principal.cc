@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "base/text.h"
 #include "config/access_settings.h"
 #include "config/residency.h"
 #include "config/value.h"
@@ -44,7 +45,7 @@ bool is_misspelt_subject(std::string_view name) {
     if (!part.contains('=')) return false;
     std::string type = part.substr(0, part.find('='));
     if (std::ranges::count(kTypes, type) > 0) return false;
-    for (char& c : type) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+    type = base::upper(type);
     return std::ranges::count(kTypes, type) > 0 || part.contains(' ') || part.starts_with('/');
   });
 }
@@ -70,12 +71,13 @@ std::optional<RegionBinding> parse_region_binding(std::string_view text) {
   // The last one: the name of a certificate has such signs too.
   const std::size_t equals = text.rfind('=');
   if (equals == std::string_view::npos) return std::nullopt;
-  return RegionBinding{trim(text.substr(0, equals)), trim(text.substr(equals + 1))};
+  return RegionBinding{base::trim(text.substr(0, equals)), base::trim(text.substr(equals + 1))};
 }
 
 std::optional<Mismatch> name_mismatch(std::string_view name) {
   const auto doubt = [](const char* why) { return Mismatch{.why = why, .certain = false}; };
-  if (trim(name) != name) return doubt("the blanks around the name are part of it; remove them");
+  if (base::trim(name) != name)
+    return doubt("the blanks around the name are part of it; remove them");
   if (name.ends_with('*')) return doubt("this star is part of the name, and is no wildcard");
   if (name.ends_with('"') || name.ends_with('\'')) {
     return doubt("the quotes are part of the name; remove them");

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/number_text.h"
+#include "base/text.h"
 #include "config/internal/known_values.h"
 #include "config/link_settings.h"
 
@@ -20,16 +21,11 @@ Protection protection_of(const Values& topic) {
     const auto* ms = value ? std::get_if<std::int64_t>(&*value) : nullptr;
     protection.minimum = ms == nullptr ? base::Milliseconds64::max() : base::Milliseconds64(*ms);
   }
-  if (const auto lock = trim(text_at(topic, kRetentionLockKey)); !lock.empty() && lock != "false") {
+  if (const auto lock = base::trim(text_at(topic, kRetentionLockKey));
+      !lock.empty() && lock != "false") {
     protection.lock_end = base::Timestamp(base::parse_integer(lock).value_or(INT64_MAX));
   }
   return protection;
-}
-
-std::string holds_text(const std::vector<std::string>& holds, std::string_view separator) {
-  std::string text;
-  for (const std::string& name : holds) text.append(text.empty() ? "" : separator).append(name);
-  return text;
 }
 
 }  // namespace moldau::config

@@ -55,7 +55,7 @@ ProtectionRefusal refuse_if_protected(std::string_view topic, const Values& sett
   if (!protection.is_protected()) return std::nullopt;
   const std::string name(topic);
   return "Topic " + name + " cannot " + std::string(deed) + ", because " +
-         (protection.is_held() ? std::string(kHoldsKey) + "=" + holds_text(protection.holds)
+         (protection.is_held() ? std::string(kHoldsKey) + "=" + join_list(protection.holds)
                                : minimum_text(protection)) +
          " protects its records. `moldau topic describe " + name + "` shows until when.";
 }
@@ -228,7 +228,7 @@ std::expected<void, std::string> check_protection_values(const Values& topic) {
     if (const auto valid = check_hold_name(name); !valid) return invalid(kHoldsKey, valid.error());
     if (!names.insert(name).second) return invalid(kHoldsKey, name + " is named twice.");
   }
-  if (holds != holds_text(split_list(holds))) return invalid(kHoldsKey, "Leave out the blanks.");
+  if (holds != join_list(split_list(holds))) return invalid(kHoldsKey, "Leave out the blanks.");
   if (names.size() > kHoldsMax) {
     return invalid(kHoldsKey, "A topic has at most " + std::to_string(kHoldsMax) +
                                   " holds. Release one, or let one hold stand for several.");
@@ -250,7 +250,7 @@ Values missing_protection(const Values& own, const Values& other) {
     // A topic at the limit is held in any case.
     if (std::ranges::count(mine.holds, hold) > 0 || mine.holds.size() >= kHoldsMax) continue;
     mine.holds.push_back(hold);
-    missing[std::string(kHoldsKey)] = holds_text(mine.holds);
+    missing[std::string(kHoldsKey)] = join_list(mine.holds);
   }
   if (theirs.minimum > mine.minimum) {
     missing[std::string(kMinRetentionKey)] = std::to_string(theirs.minimum.count());

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "base/text_file.h"
 #include "config/table.h"
 #include "pattern/pattern.h"
@@ -89,7 +90,7 @@ Resolved resolve_reference(const Properties& settings, const ProviderSources& so
 
   const std::string class_key = "config.providers." + provider + ".class";
   const auto declared = split_list(settings.get("config.providers").value_or(""));
-  const std::string_view kind = trim(settings.get(class_key).value_or(""));
+  const std::string_view kind = base::trim(settings.get(class_key).value_or(""));
   if (std::ranges::find(declared, provider) == declared.end() || kind.empty()) {
     return std::unexpected("add " + provider + " to config.providers, and set " + class_key +
                            " to org.apache.kafka.common.config.provider.EnvVarConfigProvider, "

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "base/text.h"
 #include "config/access_settings.h"
 #include "config/internal/values_reader.h"
 #include "config/principal.h"
@@ -21,11 +22,10 @@ struct OwnValue {
   std::string text;
 };
 
-OwnValue own_value(const BrokerConfig& config, std::string name, std::string_view key) {
-  for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  OwnValue value{.key = "listener.name." + name + "." + std::string(key), .text = {}};
+OwnValue own_value(const BrokerConfig& config, std::string_view name, std::string_view key) {
+  OwnValue value{.key = "listener.name." + base::lower(name) + "." + std::string(key), .text = {}};
   const auto found = config.layers.file.find(value.key);
-  if (found != config.layers.file.end()) value.text = trim(found->second);
+  if (found != config.layers.file.end()) value.text = base::trim(found->second);
   return value;
 }
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/text.h"
 #include "config/link_settings.h"
 #include "config/principal.h"
 
@@ -51,11 +52,7 @@ std::optional<Residency> Residency::within(const Residency& other) const {
   return both;
 }
 
-std::string Residency::list() const {
-  std::string text;
-  for (const std::string& region : regions_) text += (text.empty() ? "" : ",") + region;
-  return text;
-}
+std::string Residency::list() const { return join_list(regions_); }
 
 std::string Residency::rule_of(std::string_view topic) const {
   return std::string(kResidencyKey) + "=" + list() + " of topic " + std::string(topic);
@@ -78,7 +75,7 @@ std::string_view bound_region(std::string_view bindings, std::string_view princi
 
 std::expected<void, std::string> check_region_bindings(std::string_view bindings) {
   for (const std::string_view binding : fields_of(bindings, ';')) {
-    if (trim(binding).empty()) continue;
+    if (base::trim(binding).empty()) continue;
     const auto parsed = parse_region_binding(binding);
     if (parsed && parse_principal(parsed->principal) && is_plain_name(parsed->region)) continue;
     return std::unexpected("Invalid value " + std::string(binding) + " for configuration " +

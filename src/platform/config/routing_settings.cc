@@ -4,22 +4,21 @@
 #include <algorithm>
 #include <string>
 
+#include "base/text.h"
 #include "config/internal/values_reader.h"
 
 namespace moldau::config::internal {
 namespace {
 
 std::string routing_key_of(const Listener& listener, std::string_view key) {
-  std::string name = listener.name;
-  for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return "listener.name." + name + "." + std::string(key);
+  return "listener.name." + base::lower(listener.name) + "." + std::string(key);
 }
 
 // The listener's own value, else that of all listeners. load() reports one that does not parse.
 std::string routing_value(ValuesReader& values, const BrokerConfig& config,
                           const Listener& listener, std::string_view key) {
   const auto own = config.layers.file.find(routing_key_of(listener, key));
-  return own == config.layers.file.end() ? values.text(key) : std::string(trim(own->second));
+  return own == config.layers.file.end() ? values.text(key) : std::string(base::trim(own->second));
 }
 
 }  // namespace

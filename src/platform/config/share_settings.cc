@@ -8,6 +8,7 @@
 #include <optional>
 #include <string_view>
 
+#include "base/text.h"
 #include "config/internal/known_values.h"
 #include "config/letter_keys.h"
 #include "config/properties.h"
@@ -60,7 +61,7 @@ base::Milliseconds64 iso_duration(const std::string& text) {
 }
 
 ShareOffsetReset offset_reset_of(std::string text) {
-  for (char& c : text) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  text = base::lower(text);
   constexpr std::string_view kByDuration = "by_duration:";
   if (text == "earliest") return {.kind = ShareOffsetReset::Kind::kEarliest};
   if (!text.starts_with(kByDuration)) return {};
@@ -96,7 +97,7 @@ ShareGroupSettings resolve_share_group(const Layers& broker, const Values& own) 
   settings.dead_letter_topic = text(kDeadLetterTopicKey);
   settings.dead_letter_copies_record = flag(kDeadLetterCopyKey).value_or(false);
   settings.dead_letter_prefix =
-      trim(broker.get("errors.deadletterqueue.topic.name.prefix").value_or(""));
+      base::trim(broker.get("errors.deadletterqueue.topic.name.prefix").value_or(""));
   constexpr std::string_view kCreates = "errors.deadletterqueue.auto.create.topics.enable";
   settings.dead_letter_creates_topics =
       internal::known_value(Scope::kBroker, kCreates, broker.get(kCreates).value_or("")) ==

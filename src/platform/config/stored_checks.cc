@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/text.h"
 #include "config/broker_config.h"
 #include "config/internal/java_pattern.h"
 #include "config/internal/known_values.h"
@@ -25,9 +26,7 @@ constexpr std::string_view kConnectionOverrides = "max.connections.per.ip.overri
 // The names as Java prints a set of them.
 std::unexpected<std::string> refuse_names(const std::string& why,
                                           const std::vector<std::string>& names) {
-  std::string list;
-  for (const auto& name : names) list += (list.empty() ? "" : ", ") + name;
-  return std::unexpected(why + ": [" + list + "]");
+  return std::unexpected(why + ": [" + base::join(names) + "]");
 }
 
 template <class Bad>
@@ -121,10 +120,9 @@ std::optional<std::string> unknown_assignor(const Layers& broker, const Values& 
   if (chosen == values.end()) return std::nullopt;
   const auto known = split_list(broker.get("group.streams.assignors").value_or(""));
   if (std::ranges::find(known, chosen->second) != known.end()) return std::nullopt;
-  std::string names;
-  for (const auto& name : known) names += (names.empty() ? "" : ", ") + name;
   return "streams.assignor.name '" + chosen->second +
-         "' is not a registered task assignor. Registered assignors are: [" + names + "].";
+         "' is not a registered task assignor. Registered assignors are: [" + base::join(known) +
+         "].";
 }
 
 // --- client metrics ---
@@ -140,8 +138,9 @@ bool is_client_pattern(std::string_view pattern) {
   const auto equals = pattern.find('=');
   if (equals == std::string_view::npos) return false;
   const std::string_view value = pattern.substr(equals + 1);
-  return std::ranges::find(kMatchNames, trim(pattern.substr(0, equals))) != std::end(kMatchNames) &&
-         value.find('=') == std::string_view::npos && internal::is_java_pattern(trim(value));
+  return std::ranges::find(kMatchNames, base::trim(pattern.substr(0, equals))) !=
+             std::end(kMatchNames) &&
+         value.find('=') == std::string_view::npos && internal::is_java_pattern(base::trim(value));
 }
 
 std::expected<void, MetricsRefusal> check_interval(const std::string& text) {

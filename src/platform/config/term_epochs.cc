@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "base/number_text.h"
+#include "base/text.h"
 #include "config/link_settings.h"
 
 namespace moldau::config {
@@ -101,8 +102,7 @@ std::string with_term(std::string_view text, base::LeaderEpoch first_epoch,
   std::string longer;
   for (TermText& term : terms) {
     if (bytes > kTermEpochsBytesMax) bytes -= std::exchange(term.offsets, {}).size();
-    longer += (longer.empty() ? "" : "|") + std::to_string(term.first_epoch.value()) + ";";
-    longer += term.offsets;
+    base::append_listed(longer, fmt::format("{};{}", term.first_epoch.value(), term.offsets), "|");
   }
   return longer;
 }

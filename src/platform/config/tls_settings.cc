@@ -2,15 +2,14 @@
 
 #include <algorithm>
 
+#include "base/text.h"
 #include "config/internal/values_reader.h"
 
 namespace moldau::config {
 
 std::optional<NamedValue> listener_value(const Layers& layers, const Listener& listener,
                                          std::string_view key) {
-  std::string own = "listener.name.";
-  for (const char c : listener.name) own += c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
-  own.append(".").append(key);
+  const std::string own = "listener.name." + base::lower(listener.name) + "." + std::string(key);
   if (const auto value = layers.get(own)) return NamedValue{own, std::string(*value)};
   if (key == "ssl.client.auth" && listener.protocol == SecurityProtocol::kSaslSsl) {
     return std::nullopt;
@@ -30,14 +29,14 @@ namespace {
 void check_tls_listener(ValuesReader& values, const Layers& layers, const Listener& listener) {
   const auto has = [&](std::string_view key) {
     const auto found = listener_value(layers, listener, key);
-    return found && !trim(found->value).empty();
+    return found && !base::trim(found->value).empty();
   };
   values.require(has("ssl.keystore.location") || has("ssl.keystore.key"), "ssl.keystore.location",
                  "Listener " + listener.name +
                      " uses TLS and has no certificate: set ssl.keystore.location to a PEM, PKCS12 "
                      "or JKS file. `moldau security init` makes one.");
   const auto auth = listener_value(layers, listener, "ssl.client.auth");
-  if (!auth || trim(auth->value) != "required") return;
+  if (!auth || base::trim(auth->value) != "required") return;
   values.require(has("ssl.truststore.location") || has("ssl.truststore.certificates"), auth->name,
                  auth->name + " is required, and listener " + listener.name +
                      " trusts nobody: set ssl.truststore.location to the certificates of those "
@@ -49,7 +48,7 @@ void check_principal_builder(ValuesReader& values, const Layers& layers, const L
   constexpr std::string_view kOurs =
       "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder";
   const auto builder = listener_value(layers, listener, "principal.builder.class");
-  if (!builder || trim(builder->value) == kOurs) return;
+  if (!builder || base::trim(builder->value) == kOurs) return;
   values.error(builder->name, builder->name + "=" + builder->value +
                                   " cannot be honoured: this node loads no Java classes. Remove "
                                   "it; ssl.principal.mapping.rules makes names of certificates.");

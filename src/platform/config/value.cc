@@ -9,6 +9,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/text.h"
 #include "config/internal/java_numbers.h"
 
 namespace moldau::config {
@@ -17,24 +18,6 @@ namespace {
 std::string invalid(const Key& key, std::string_view value, std::string_view why) {
   return "Invalid value " + std::string(key.sensitive() ? "[hidden]" : value) +
          " for configuration " + std::string(key.name) + ": " + std::string(why);
-}
-
-std::string lower(std::string_view text) {
-  std::string out(text);
-  std::ranges::transform(out, out.begin(), [](char c) {
-    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  });
-  return out;
-}
-
-template <class Word>
-std::string joined(const std::vector<Word>& words, std::string_view separator) {
-  std::string out;
-  for (const auto& word : words) {
-    if (!out.empty()) out += separator;
-    out += word;
-  }
-  return out;
 }
 
 template <class T>
@@ -86,12 +69,12 @@ std::optional<std::string> check_one_of(const Check& check, std::string_view val
   const auto words = split_list(check.words);
   if (check.kind == Check::Kind::kOneOf) {
     if (std::ranges::find(words, value) != words.end()) return std::nullopt;
-    return "String must be one of: " + joined(words, ", ");
+    return "String must be one of: " + base::join(words);
   }
   for (const auto& word : words) {
-    if (lower(word) == lower(value)) return std::nullopt;
+    if (base::same_in_any_case(word, value)) return std::nullopt;
   }
-  return "String must be one of (case insensitive): " + joined(words, ", ");
+  return "String must be one of (case insensitive): " + base::join(words);
 }
 
 bool is_digits(std::string_view text) {
@@ -107,7 +90,7 @@ bool is_throttled_replica(std::string_view text) {
 
 // Java's Duration.parse for what is not negative: PnDTnHnMn.nS, in upper or lower case.
 bool is_duration(std::string_view text) {
-  const std::string upper = lower(text);
+  const std::string upper = base::lower(text);
   std::string_view left = upper;
   if (!left.starts_with('p')) return false;
   left.remove_prefix(1);
@@ -144,7 +127,7 @@ std::optional<std::string> check_text(const Check& check, std::string_view value
       if (value.empty()) return "String must be non-empty";
       return std::nullopt;
     case Check::Kind::kAutoOffsetReset: {
-      const std::string reset = lower(value);
+      const std::string reset = base::lower(value);
       if (reset == "earliest" || reset == "latest") return std::nullopt;
       constexpr std::string_view kByDuration = "by_duration:";
       if (reset.starts_with(kByDuration) && is_duration(value.substr(kByDuration.size()))) {
@@ -163,7 +146,7 @@ std::optional<std::string> check_list(const Key& key, std::string_view text,
   const std::string named = "Configuration '" + std::string(key.name) + "'";
   const Check& check = key.check;
   if (check.kind == Check::Kind::kThrottledReplicas) {
-    const bool all = joined(values, "") == "*";
+    const bool all = base::join(values, "") == "*";
     if (values.empty() || all || std::ranges::all_of(values, is_throttled_replica)) {
       return std::nullopt;
     }
@@ -180,7 +163,7 @@ std::optional<std::string> check_list(const Key& key, std::string_view text,
   for (const auto& value : values) {
     if (value.empty()) return named + " values must not be empty: remove the extra comma.";
     if (words.empty() || std::ranges::find(words, value) != words.end()) continue;
-    return invalid(key, value, "String must be one of: " + joined(words, ", "));
+    return invalid(key, value, "String must be one of: " + base::join(words));
   }
   return std::nullopt;
 }
@@ -211,7 +194,7 @@ std::string java_double(double value) {
 }
 
 std::expected<Value, std::string> parse_boolean(const Key& key, std::string_view text) {
-  const std::string value = lower(text);
+  const std::string value = base::lower(text);
   if (value == "true") return Value(true);
   if (value == "false") return Value(false);
   return std::unexpected(invalid(key, text, "Expected value to be either true or false"));
@@ -263,21 +246,19 @@ std::expected<Value, std::string> parse_typed(const Key& key, std::string_view t
 
 }  // namespace
 
-std::string_view trim(std::string_view text) {
-  // As Java's String.trim(): control characters count as blanks.
-  const auto is_blank = [](char c) { return static_cast<unsigned char>(c) <= ' '; };
-  while (!text.empty() && is_blank(text.front())) text.remove_prefix(1);
-  while (!text.empty() && is_blank(text.back())) text.remove_suffix(1);
-  return text;
+std::string join_list(const std::vector<std::string>& words) {
+  std::string list;
+  for (const std::string& word : words) base::append_listed(list, word, ",");
+  return list;
 }
 
 std::vector<std::string> split_list(std::string_view text) {
   std::vector<std::string> words;
-  text = trim(text);
+  text = base::trim(text);
   if (text.empty()) return words;
   for (;;) {
     const auto comma = text.find(',');
-    words.emplace_back(trim(text.substr(0, comma)));
+    words.emplace_back(base::trim(text.substr(0, comma)));
     if (comma == std::string_view::npos) return words;
     text.remove_prefix(comma + 1);
   }
@@ -307,7 +288,7 @@ std::string edit_list(std::string_view list, std::string_view operand, ListEdit 
     std::multiset<std::string_view> gone(named.begin(), named.end());
     std::erase_if(words, [&](std::string_view word) { return !gone.extract(word).empty(); });
   }
-  return joined(words, ",");
+  return join_list(words);
 }
 
 std::expected<Value, std::string> parse_value(const Key& key,
@@ -322,7 +303,7 @@ std::expected<Value, std::string> parse_value(const Key& key,
     return std::unexpected(invalid(key, "of " + std::to_string(text->size()) + " bytes",
                                    "a value has at most " + std::to_string(kValueBytesMax)));
   }
-  return parse_typed(key, trim(*text));
+  return parse_typed(key, base::trim(*text));
 }
 
 std::optional<std::string> canonical_text(const Value& value) {
@@ -330,7 +311,7 @@ std::optional<std::string> canonical_text(const Value& value) {
   if (const auto* number = std::get_if<std::int64_t>(&value)) return std::to_string(*number);
   if (const auto* real = std::get_if<double>(&value)) return java_double(*real);
   if (const auto* text = std::get_if<std::string>(&value)) return *text;
-  if (const auto* list = std::get_if<std::vector<std::string>>(&value)) return joined(*list, ",");
+  if (const auto* list = std::get_if<std::vector<std::string>>(&value)) return join_list(*list);
   return std::nullopt;
 }
 
@@ -343,11 +324,11 @@ std::string allowed_values(const Key& key) {
       }
       return "[" + std::to_string(check.low) + ",...," + std::to_string(check.high) + "]";
     case Check::Kind::kOneOf:
-      return "[" + joined(split_list(check.words), ", ") + "]";
+      return "[" + base::join(split_list(check.words)) + "]";
     case Check::Kind::kOneOfAnyCase:
-      return "(case insensitive) [" + joined(split_list(check.words), ", ") + "]";
+      return "(case insensitive) [" + base::join(split_list(check.words)) + "]";
     case Check::Kind::kWords:
-      return check.words.empty() ? "" : "[" + joined(split_list(check.words), ", ") + "]";
+      return check.words.empty() ? "" : "[" + base::join(split_list(check.words)) + "]";
     case Check::Kind::kNotEmpty:
       return "non-empty string";
     case Check::Kind::kLevelOrDefault:

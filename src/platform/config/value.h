@@ -39,9 +39,12 @@ inline constexpr std::size_t kValueBytesMax = 64 * 1024;
 
 // A list as Kafka splits it: at commas, blanks around words dropped, nothing for an empty text.
 [[nodiscard]] std::vector<std::string> split_list(std::string_view text);
+// Puts commas between the words. Empty words at the front are left out.
+[[nodiscard]] std::string join_list(const std::vector<std::string>& words);
 // A list as text after a client's APPEND or SUBTRACT: a word that is there is not added again.
 enum class ListEdit : std::uint8_t { kAppend, kSubtract };
 [[nodiscard]] std::string edit_list(std::string_view list, std::string_view operand, ListEdit edit);
+
 [[nodiscard]] std::string_view trim(std::string_view text);
 
 }  // namespace moldau::config

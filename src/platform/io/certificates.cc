@@ -9,6 +9,7 @@
 #include <openssl/x509v3.h>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "io/internal/key_store.h"
 #include "io/internal/tls_context.h"
 #include "rt/net.h"
@@ -30,7 +31,7 @@ std::expected<std::string, std::string> as_alternative_names(
              std::string_view("-._*").contains(c);
     });
     if (!numeric && !name) return std::unexpected("\"" + host + "\" is no host name or address");
-    names += std::string(names.empty() ? "" : ",") + (numeric ? "IP:" : "DNS:") + host;
+    base::append_listed(names, (numeric ? "IP:" : "DNS:") + host, ",");
   }
   return names;
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "client/provider_fetch.h"
 #include "rt/net.h"
 #include "security/jwt.h"
@@ -70,7 +71,7 @@ struct SecretFileSource {
     const std::string text = CO_TRY(co_await fetch_from_provider(loop, std::move(file), token));
     // Blanks may be part of a password.
     const auto trimmed = [this](std::string_view part) {
-      return is_token ? security::without_blanks(part) : part;
+      return is_token ? base::trim(part, base::kWhitespace) : part;
     };
     const std::string_view all = trimmed(text);
     std::string line(trimmed(all.substr(0, all.find_first_of("\r\n"))));

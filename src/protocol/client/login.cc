@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "client/channel.h"
 #include "client/kerberos_tickets.h"
 #include "client/provider_fetch.h"
@@ -67,9 +68,7 @@ rt::Task<ClientResult<void>> Login::shake_hands(Channel* channel) const {
   if (response.error_code == wire::ErrorCode::kIllegalSaslState) {
     co_return refused(*channel, "that listener expects no SASL login");
   }
-  std::string offered;
-  for (const std::string& each : response.mechanisms)
-    offered += (offered.empty() ? "" : ", ") + each;
+  const std::string offered = base::join(response.mechanisms);
   co_return refused(*channel, "that listener offers the mechanisms [" + offered + "]");
 }
 

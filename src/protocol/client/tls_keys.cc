@@ -6,22 +6,12 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/text.h"
 
 namespace moldau::client {
 namespace {
 
 using TlsKeyStep = std::expected<void, std::string>;
-
-std::string without_blanks(std::string_view text) {
-  const std::size_t first = text.find_first_not_of(" \t\r\n");
-  if (first == std::string_view::npos) return {};
-  return std::string(text.substr(first, text.find_last_not_of(" \t\r\n") + 1 - first));
-}
-
-bool same_in_any_case(std::string_view a, std::string_view b) {
-  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; };
-  return std::ranges::equal(a, b, {}, lower, lower);
-}
 
 class TlsKeys {
  public:
@@ -31,7 +21,7 @@ class TlsKeys {
   [[nodiscard]] std::optional<TlsKey> filled(std::string_view key) const {
     std::optional<TlsKey> found = (*get_)(key);
     if (!found) return std::nullopt;
-    found->value = without_blanks(found->value);
+    found->value = base::trim(found->value, base::kWhitespace);
     return found->value.empty() ? std::nullopt : found;
   }
   [[nodiscard]] bool is_set(std::string_view key) const { return (*get_)(key).has_value(); }
@@ -44,7 +34,8 @@ class TlsKeys {
     for (std::string_view rest = all; !rest.empty();) {
       const std::string_view word = rest.substr(0, rest.find(','));
       rest.remove_prefix(std::min(rest.size(), word.size() + 1));
-      if (!without_blanks(word).empty()) words.push_back(without_blanks(word));
+      const std::string_view bare = base::trim(word, base::kWhitespace);
+      if (!bare.empty()) words.emplace_back(bare);
     }
     return words;
   }
@@ -54,7 +45,7 @@ class TlsKeys {
     const auto found = filled(key);
     if (!found) return {};
     for (const std::string_view word : words) {
-      if (same_in_any_case(word, found->value)) return {};
+      if (base::same_in_any_case(word, found->value)) return {};
     }
     return std::unexpected(found->name + "=" + found->value +
                            " cannot be honoured: " + std::string(advice));
@@ -148,8 +139,9 @@ std::expected<rt::TlsSettings, std::string> tls_settings_of(const TlsKeyLookup& 
   TRY(keys.allow("ssl.client.auth", {"required", "requested", "none"},
                  "it is required, requested or none"));
   const std::string auth = keys.text("ssl.client.auth").value_or("none");
-  if (same_in_any_case(auth, "required")) settings.client_auth = rt::TlsClientAuth::kRequired;
-  if (same_in_any_case(auth, "requested")) settings.client_auth = rt::TlsClientAuth::kRequested;
+  if (base::same_in_any_case(auth, "required")) settings.client_auth = rt::TlsClientAuth::kRequired;
+  if (base::same_in_any_case(auth, "requested"))
+    settings.client_auth = rt::TlsClientAuth::kRequested;
   return settings;
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/endian.h"
+#include "base/text.h"
 
 namespace moldau::metadata {
 namespace {
@@ -150,7 +151,7 @@ std::string item_text(const AccessItem& item) {
   const auto& quota = std::get<QuotaItem>(item);
   std::string owner;
   for (const auto& [type, name] : quota.entity) {
-    owner += (owner.empty() ? "" : ", ") + type + " " + name.value_or("(default)");
+    base::append_listed(owner, type + " " + name.value_or("(default)"));
   }
   return "the quota " + quota.key + " of " + owner;
 }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/number_text.h"
+#include "base/text.h"
 
 namespace moldau::metadata {
 namespace {
@@ -43,7 +44,7 @@ std::string acl_letters(std::string_view text) {
   std::string letters;
   for (const char c : text) {
     if (c == '-' || c == '_') continue;
-    letters += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+    letters += base::lower(c);
   }
   return letters;
 }

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/text.h"
 #include "config/topic_name.h"
 
 namespace moldau::metadata {
@@ -116,7 +117,7 @@ std::optional<Mismatch> quota_mismatch(const QuotaEntity& entity) {
   std::optional<Mismatch> found;
   std::string owner;
   for (const auto& [type, name] : entity) {
-    owner += (owner.empty() ? "" : " and ") + type + (name ? " \"" + *name + "\"" : " (default)");
+    base::append_listed(owner, type + (name ? " \"" + *name + "\"" : " (default)"), " and ");
     if (!name) continue;
     if (*name == kAclWildcard || *name == "<default>") {
       keep_surest(found, Mismatch{"quotas have no wildcards; set the default quota"});

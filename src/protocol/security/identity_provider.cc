@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/hex_text.h"
+#include "base/text.h"
 #include "security/http_text.h"
 #include "security/sasl_text.h"
 
@@ -32,10 +33,10 @@ std::string ProviderUrl::to_string() const {
 }
 
 std::optional<ProviderUrl> parse_provider_url(std::string_view text) {
-  text = without_blanks(text);
+  text = base::trim(text, base::kWhitespace);
   const std::size_t colon = text.find(':');
   if (colon == std::string_view::npos) return std::nullopt;
-  const std::string scheme = ascii_lower(text.substr(0, colon));
+  const std::string scheme = base::lower(text.substr(0, colon));
   std::string_view rest = text.substr(colon + 1);
   ProviderUrl url;
   if (scheme == "file") {

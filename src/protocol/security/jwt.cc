@@ -14,6 +14,7 @@
 #include <openssl/rsa.h>
 
 #include "base/base64.h"
+#include "base/text.h"
 #include "security/sasl_text.h"
 
 namespace moldau::security {
@@ -196,7 +197,7 @@ std::expected<Bearer, std::string_view> check_claims(const JwtObject& claims,
     return std::unexpected("the token's audience is none of sasl.oauthbearer.expected.audience");
   }
   const std::string subject = jwt_text(claims, rules.subject_claim);
-  if (without_blanks(subject).empty()) {
+  if (base::trim(subject, base::kWhitespace).empty()) {
     return std::unexpected("the token lacks the claim that sasl.oauthbearer.sub.claim.name names");
   }
   // Untrimmed: where users choose this claim, " admin" must not become admin.

@@ -5,6 +5,7 @@
 
 #include "base/base64.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "security/sasl_text.h"
 
 namespace moldau::security {
@@ -12,16 +13,16 @@ namespace {
 
 std::string kerberos_setting(const SettingLookup& get, std::string_view key) {
   const std::string text = get(key).value_or("");
-  return std::string(without_blanks(text));
+  return std::string(base::trim(text, base::kWhitespace));
 }
 
 // Java also takes file: in small letters, which MIT's library does not.
 std::optional<std::string> ticket_source(const JaasEntry& entry, std::string_view use,
                                          std::string_view option) {
-  if (ascii_lower(entry.option(use).value_or("")) != "true") return std::nullopt;
+  if (base::lower(entry.option(use).value_or("")) != "true") return std::nullopt;
   constexpr std::string_view kFile = "file:";
   const std::string name = entry.option(option).value_or("");
-  return ascii_lower(name).starts_with(kFile) ? name.substr(kFile.size()) : name;
+  return base::lower(name).starts_with(kFile) ? name.substr(kFile.size()) : name;
 }
 
 std::expected<base::KerberosIdentity, std::string> kerberos_identity_of(const SettingLookup& get,

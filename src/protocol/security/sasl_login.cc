@@ -7,6 +7,7 @@
 #include "base/base64.h"
 #include "base/number_text.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "security/http_text.h"
 #include "security/kerberos_login.h"
 #include "security/sasl_messages.h"
@@ -59,7 +60,7 @@ LoginChecked add_client_credentials(const SettingLookup& get, const JaasEntry& e
         "sasl.oauthbearer.client.credentials.client.secret, or clientId and clientSecret in "
         "sasl.jaas.config");
   }
-  if (ascii_lower(get("sasl.oauthbearer.header.urlencode").value_or("")) == "true") {
+  if (base::lower(get("sasl.oauthbearer.header.urlencode").value_or("")) == "true") {
     id = form_encoded(id);
     secret = form_encoded(secret);
   }
@@ -80,10 +81,11 @@ LoginChecked read_bearer_login(const SettingLookup& get, const JaasEntry& entry,
   for (const std::string_view pair : split_at(extensions, ',')) {
     const std::size_t equals = pair.find('=');
     if (equals == std::string_view::npos) continue;
-    login.extensions[std::string(without_blanks(pair.substr(0, equals)))] = pair.substr(equals + 1);
+    login.extensions[std::string(base::trim(pair.substr(0, equals), base::kWhitespace))] =
+        pair.substr(equals + 1);
   }
   const std::string ready = get("sasl.oauthbearer.token").value_or("");
-  login.bearer_token = std::string(without_blanks(ready));
+  login.bearer_token = std::string(base::trim(ready, base::kWhitespace));
   if (!login.bearer_token.empty()) return {};
   TRY(check_kafka_class(get, "sasl.oauthbearer.jwt.retriever.class",
                         {"oauthbearer.DefaultJwtRetriever", "oauthbearer.FileJwtRetriever",
@@ -105,7 +107,7 @@ LoginChecked read_bearer_login(const SettingLookup& get, const JaasEntry& entry,
 std::expected<void, std::string> check_kafka_class(const SettingLookup& get, std::string_view key,
                                                    std::initializer_list<std::string_view> served) {
   const std::string text = get(key).value_or("");
-  const std::string name(without_blanks(text));
+  const std::string name(base::trim(text, base::kWhitespace));
   const auto is_named = [&](std::string_view each) {
     return name == "org.apache.kafka.common.security." + std::string(each);
   };
@@ -144,7 +146,7 @@ std::expected<ProviderRequest, std::string> provider_request_of(const SettingLoo
 std::expected<SaslLogin, std::string> sasl_login_of(const SettingLookup& get) {
   SaslLogin login;
   const std::string mechanism = first_setting({get("sasl.mechanism"), get("sasl.mechanisms")});
-  login.mechanism = without_blanks(mechanism);
+  login.mechanism = base::trim(mechanism, base::kWhitespace);
   if (login.mechanism.empty() && mentions_kerberos(get)) login.mechanism = kKerberosMechanism;
   const auto module = login_module_of(login.mechanism);
   if (!module) {
@@ -179,7 +181,7 @@ std::expected<SaslLogin, std::string> sasl_login_of(const SettingLookup& get) {
   }
   login.user = first_setting({get("sasl.username"), entry.option("username")});
   login.password = first_setting({get("sasl.password"), entry.option("password")});
-  login.by_token = ascii_lower(entry.option("tokenauth").value_or("")) == "true";
+  login.by_token = base::lower(entry.option("tokenauth").value_or("")) == "true";
   if (login.user.empty() || login.password.empty()) {
     return std::unexpected(login.mechanism +
                            " needs a user and a password: username and password in "

@@ -1,5 +1,6 @@
 #include "security/sasl_messages.h"
 
+#include "base/text.h"
 #include "security/jaas.h"
 #include "security/sasl_text.h"
 #include "security/scram.h"
@@ -38,8 +39,8 @@ std::optional<BearerHello> parse_bearer_hello(std::string_view message) {
   for (std::size_t i = 1; i < fields.size(); ++i) {
     if (!fields[i].contains('=')) return std::nullopt;
     if (!fields[i].starts_with("auth=")) continue;
-    if (ascii_lower(fields[i].substr(0, kField.size())) != kField) return std::nullopt;
-    hello.token = std::string(without_blanks(fields[i].substr(kField.size())));
+    if (base::lower(fields[i].substr(0, kField.size())) != kField) return std::nullopt;
+    hello.token = std::string(base::trim(fields[i].substr(kField.size()), base::kWhitespace));
   }
   if (hello.token.empty()) return std::nullopt;
   return hello;

@@ -7,12 +7,6 @@
 
 namespace moldau::security {
 
-[[nodiscard]] inline std::string ascii_lower(std::string_view text) {
-  std::string out(text);
-  for (char& c : out) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return out;
-}
-
 // At least one part; empty ones are kept.
 [[nodiscard]] inline std::vector<std::string_view> split_at(std::string_view text, char mark) {
   std::vector<std::string_view> parts;
@@ -24,10 +18,7 @@ namespace moldau::security {
   return parts;
 }
 
-[[nodiscard]] inline std::string_view without_blanks(std::string_view text) {
-  const std::size_t first = text.find_first_not_of(" \t\r\n");
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(" \t\r\n") + 1 - first);
-}
+[[nodiscard]] std::string ascii_lower(std::string_view text);
+[[nodiscard]] std::string_view without_blanks(std::string_view text);
 
 }  // namespace moldau::security

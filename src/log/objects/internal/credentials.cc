@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "objects/internal/arguments.h"
 #include "rt/disk.h"
 #include "security/sasl_text.h"
@@ -185,7 +186,7 @@ rt::Task<Result<std::string>> KeyFetch::ask(Server server, RequestHead head, std
 // It is read each time, because whoever writes it renews it.
 rt::Task<Result<std::string>> KeyFetch::read_token(std::string name, std::string path) {
   const auto token = co_await rt::read_file(loop_->disk(), path, kCredentialBytesMax);
-  if (token) co_return std::string(security::without_blanks(token->text()));
+  if (token) co_return std::string(base::trim(token->text(), base::kWhitespace));
   co_return failure(Error::Kind::kRefused,
                     "cannot read the " + name + " " + path + ": " + token.error().to_string());
 }
@@ -234,10 +235,10 @@ rt::Task<Result<LeasedKey>> KeyFetch::ask_instance(Server server, Limit limit) {
   head.fields["x-aws-ec2-metadata-token-ttl-seconds"] = "60";
   const std::string token = CO_TRY(co_await ask(server, head, "", limit, kHopLimitRemedy));
   head = {.method = "GET", .path = "/latest/meta-data/iam/security-credentials/"};
-  head.fields["x-aws-ec2-metadata-token"] = security::without_blanks(token);
-  if (!is_field_value(security::without_blanks(token))) co_return garbled;
+  head.fields["x-aws-ec2-metadata-token"] = base::trim(token, base::kWhitespace);
+  if (!is_field_value(base::trim(token, base::kWhitespace))) co_return garbled;
   const std::string roles = CO_TRY(co_await ask(server, head, "", limit));
-  head.path += security::without_blanks(security::split_at(roles, '\n').front());
+  head.path += base::trim(security::split_at(roles, '\n').front(), base::kWhitespace);
   const std::string json = CO_TRY(co_await ask(server, head, "", limit));
   if (auto key = parse_instance_role(json)) co_return std::move(*key);
   co_return garbled;

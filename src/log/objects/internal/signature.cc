@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "base/text.h"
 #include "objects/internal/s3_text.h"
 #include "security/digest.h"
 
@@ -20,7 +21,7 @@ std::string uri_encoded(std::string_view text, bool is_path) {
 std::string query_text(const Pairs& query) {
   std::string text;
   for (const auto& [name, value] : query) {
-    text += (text.empty() ? "" : "&") + name + "=" + uri_encoded(value);
+    base::append_listed(text, name + "=" + uri_encoded(value), "&");
   }
   return text;
 }
@@ -38,7 +39,7 @@ void sign(RequestHead& head, const AccessKey& key, std::string_view region, base
   std::string names;
   for (const auto& [name, value] : head.fields) {
     lines += name + ":" + value + "\n";
-    names += (names.empty() ? "" : ";") + name;
+    base::append_listed(names, name, ";");
   }
   const std::string canonical =
       fmt::format("{}\n{}\n{}\n{}\n{}\n{}", head.method, uri_encoded(head.path, true),

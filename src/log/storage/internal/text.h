@@ -36,10 +36,7 @@ template <std::integral T>
   return line;
 }
 
-[[nodiscard]] inline std::string_view trimmed(std::string_view text) {
-  const auto from = text.find_first_not_of(" \t\f\r\n");
-  if (from == std::string_view::npos) return {};
-  return text.substr(from, text.find_last_not_of(" \t\f\r\n") - from + 1);
-}
+// The blanks of Java's properties files, and the ends of lines.
+inline constexpr std::string_view kFileBlanks = " \t\f\r\n";
 
 }  // namespace moldau::storage::internal

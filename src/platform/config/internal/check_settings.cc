@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "base/text.h"
 #include "config/internal/values_reader.h"
 #include "config/residency.h"
 
@@ -12,12 +13,7 @@ constexpr std::string_view kControllers = "controller.listener.names";
 constexpr std::string_view kVoters = "controller.quorum.voters";
 
 std::string names(const std::vector<Listener>& listeners) {
-  std::string out;
-  for (const auto& listener : listeners) {
-    if (!out.empty()) out += ",";
-    out += listener.name;
-  }
-  return out;
+  return base::join(listeners, ",", &Listener::name);
 }
 
 bool has(const std::vector<Listener>& listeners, std::string_view name) {
@@ -142,7 +138,7 @@ void check_cordons(ValuesReader& values, const std::vector<std::string>& dirs) {
   std::string missing;
   for (const auto& dir : cordoned) {
     if (std::ranges::find(dirs, dir) != dirs.end()) continue;
-    missing += (missing.empty() ? "" : ", ") + dir;
+    base::append_listed(missing, dir);
   }
   values.require(missing.empty(), kCordoned,
                  "All entries in cordoned.log.dirs must be present in log.dirs or log.dir. Missing "

@@ -2,6 +2,7 @@
 // other half follows here: the image's file describes a node that is alone.
 #include <algorithm>
 
+#include "base/text.h"
 #include "config/internal/variable_reader.h"
 #include "config/replication_floor.h"
 
@@ -10,12 +11,6 @@ namespace {
 
 constexpr std::string_view kVotersSetting = "controller.quorum.voters";
 constexpr std::string_view kServersSetting = "controller.quorum.bootstrap.servers";
-
-std::string comma_list(const std::vector<std::string>& words) {
-  std::string text;
-  for (const std::string& word : words) text.append(text.empty() ? "" : ",").append(word);
-  return text;
-}
 
 // Of host:port, id@host:port or NAME://host:port.
 bool is_on_loopback(std::string_view entry) {
@@ -58,8 +53,8 @@ void read_initial_controllers(VariableReader& reader) {
       reader.set("controller.quorum.auto.join.enable", "true", kVariable);
     }
   }
-  reader.set(kServersSetting, comma_list(addresses), kVariable);
-  reader.applied().first_format.initial_controllers = comma_list(voters);
+  reader.set(kServersSetting, join_list(addresses), kVariable);
+  reader.applied().first_format.initial_controllers = join_list(voters);
 }
 
 void match_listeners(VariableReader& reader) {
@@ -72,7 +67,7 @@ void match_listeners(VariableReader& reader) {
   if (reader.is_from_variable("listeners")) {
     if (reader.is_from_variable("advertised.listeners")) return;
     std::erase_if(advertised, [&](const std::string& each) { return !has(bound, each); });
-    properties.set("advertised.listeners", comma_list(advertised));
+    properties.set("advertised.listeners", join_list(advertised));
     if (advertised.empty()) properties.erase("advertised.listeners");
     return;
   }
@@ -91,7 +86,7 @@ void match_listeners(VariableReader& reader) {
     if (!replaced || has(bound, listener) || host == std::string::npos) continue;
     bound.push_back(listener.substr(0, host + 3) + listener.substr(listener.rfind(':')));
   }
-  if (bound != before) properties.set("listeners", comma_list(bound));
+  if (bound != before) properties.set("listeners", join_list(bound));
 }
 
 // What suits only a node that is alone gives way to Kafka's defaults.
@@ -108,7 +103,7 @@ void leave_lone_settings(VariableReader& reader) {
     } else if (reader.has_role("broker")) {
       reader.applied().hints.push_back(
           "KAFKA_ADVERTISED_LISTENERS is not set, so this node advertises " +
-          comma_list(advertised) +
+          join_list(advertised) +
           ": set it if other containers, brokers too, have to reach the node");
     }
   }
@@ -155,9 +150,9 @@ void apply_cluster_variables(VariableReader& reader, bool was_alone) {
 
   FirstFormat& first = reader.applied().first_format;
   const std::string id = reader.value("KAFKA_CLUSTER_ID");
-  if (!id.empty()) first.cluster_id = trim(id);
+  if (!id.empty()) first.cluster_id = base::trim(id);
   first.id_from_voters = reader.is_from_variable(kVotersSetting);
-  const std::string skip = in_lower_case(reader.value("KAFKA_SKIP_KRAFT_STORAGE_INIT"));
+  const std::string skip = base::lower(reader.value("KAFKA_SKIP_KRAFT_STORAGE_INIT"));
   first.forbidden = skip == "true" || skip == "yes" || skip == "1";
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
 #include "config/internal/variable_reader.h"
 #include "config/java_options.h"
 
@@ -134,7 +135,7 @@ void write_jaas(VariableReader& reader, const UsedListener& listener,
   }
   for (const std::string& mechanism : mechanisms_at(reader, listener)) {
     const bool plain = mechanism == "PLAIN";
-    const std::string key = listener.key(in_lower_case(mechanism) + ".sasl.jaas.config");
+    const std::string key = listener.key(base::lower(mechanism) + ".sasl.jaas.config");
     if (!plain && !mechanism.starts_with("SCRAM-")) continue;
     const bool needs_own = of_nodes && (used.empty() || used == mechanism);
     if (own || (!needs_own && !listener.of_controllers && !clients.empty())) {

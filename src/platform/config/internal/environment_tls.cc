@@ -2,6 +2,7 @@
 // stores by their names, and demands client certificates unless it is told otherwise.
 #include <algorithm>
 
+#include "base/text.h"
 #include "config/image_variables.h"
 #include "config/internal/variable_reader.h"
 
@@ -35,14 +36,14 @@ void use_bitnami_store(VariableReader& reader, const std::string& store, const s
                        std::string_view text_key, std::string_view variable) {
   if (reader.is_from_variable(store + ".location") || reader.is_from_variable(text_key)) return;
   reader.set(store + ".location", path, variable);
-  const bool pem = in_lower_case(reader.value("KAFKA_TLS_TYPE")) == "pem";
+  const bool pem = base::lower(reader.value("KAFKA_TLS_TYPE")) == "pem";
   reader.set(store + ".type", pem ? "PEM" : "JKS", "KAFKA_TLS_TYPE");
 }
 
 // False when there is no key in Bitnami's folders.
 bool apply_bitnami_stores(VariableReader& reader) {
   constexpr std::string_view kTypeVariable = "KAFKA_TLS_TYPE";
-  const std::string type = in_lower_case(reader.value(kTypeVariable));
+  const std::string type = base::lower(reader.value(kTypeVariable));
   const bool pem = type == "pem";
   const std::string ending = pem ? "pem" : "jks";
   const std::string keys = find_bitnami_store(reader, "kafka.keystore." + ending);
@@ -93,7 +94,7 @@ void set_client_auth(VariableReader& reader, const std::string& key, const std::
 // KAFKA_TLS_CLIENT_AUTH, and KAFKA_TLS_<LISTENER>_CLIENT_AUTH.
 void apply_client_auth(VariableReader& reader, const std::vector<UsedListener>& listeners) {
   const std::string of_all = "KAFKA_TLS_CLIENT_AUTH";
-  if (const std::string value(trim(reader.value(of_all))); !value.empty()) {
+  if (const std::string value(base::trim(reader.value(of_all))); !value.empty()) {
     set_client_auth(reader, "ssl.client.auth", value, of_all);
     const auto heeds = [](const UsedListener& each) { return each.tls && !each.sasl; };
     if (value != "none" && std::ranges::none_of(listeners, heeds)) {
@@ -103,13 +104,14 @@ void apply_client_auth(VariableReader& reader, const std::vector<UsedListener>& 
     }
   }
   for (const auto& [variable, value] : reader.sources().environment) {
-    if (!is_client_auth_of_listener(variable) || trim(value).empty()) continue;
+    if (!is_client_auth_of_listener(variable) || base::trim(value).empty()) continue;
     const auto listener = std::ranges::find_if(listeners, [&](const UsedListener& each) {
-      return each.tls && in_lower_case(variable) == "kafka_tls_" + each.name + "_client_auth";
+      return each.tls && base::lower(variable) == "kafka_tls_" + each.name + "_client_auth";
     });
     if (listener != listeners.end()) {
-      set_client_auth(reader, listener->key("ssl.client.auth"), std::string(trim(value)), variable);
-    } else if (trim(value) != "none") {
+      set_client_auth(reader, listener->key("ssl.client.auth"), std::string(base::trim(value)),
+                      variable);
+    } else if (base::trim(value) != "none") {
       reader.warn(variable, "has no effect: the node has no listener of that name with TLS");
     }
   }
@@ -143,7 +145,7 @@ void apply_bitnami_defaults(VariableReader& reader) {
 
 void refuse_open_listeners(VariableReader& reader, const std::vector<UsedListener>& listeners) {
   constexpr std::string_view kVariable = "ALLOW_PLAINTEXT_LISTENER";
-  const std::string allowed = in_lower_case(reader.value(kVariable));
+  const std::string allowed = base::lower(reader.value(kVariable));
   if (allowed != "no" && allowed != "false" && allowed != "0") return;
   for (const UsedListener& listener : listeners) {
     if (listener.tls || listener.sasl || listener.of_controllers) continue;

@@ -5,18 +5,11 @@
 #include <system_error>
 #include <utility>
 
+#include "base/text.h"
 #include "config/internal/values_reader.h"
 
 namespace moldau::config {
 namespace {
-
-std::string upper(std::string_view text) {
-  std::string out(text);
-  std::ranges::transform(out, out.begin(), [](char c) {
-    return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
-  });
-  return out;
-}
 
 std::optional<std::uint16_t> parse_port(std::string_view text) {
   std::uint16_t port = 0;
@@ -38,7 +31,7 @@ bool is_host(std::string_view text) {
 using Protocols = std::map<std::string, SecurityProtocol>;
 
 std::optional<SecurityProtocol> parse_protocol(std::string_view text) {
-  const std::string name = upper(trim(text));
+  const std::string name = base::upper(base::trim(text));
   for (const auto protocol : {SecurityProtocol::kPlaintext, SecurityProtocol::kSsl,
                               SecurityProtocol::kSaslPlaintext, SecurityProtocol::kSaslSsl}) {
     if (name == to_string(protocol)) return protocol;
@@ -68,7 +61,7 @@ Protocols read_protocols(internal::ValuesReader& values,
                        ": each entry is NAME:PROTOCOL, with one of " + std::string(kProtocolNames));
       continue;
     }
-    protocols.insert_or_assign(upper(trim(entry.substr(0, colon))), *protocol);
+    protocols.insert_or_assign(base::upper(base::trim(entry.substr(0, colon))), *protocol);
   }
   if (values.is_set(kMapKey)) return protocols;
   // Without a map, controller listeners are plain unless something secure is in use.
@@ -97,7 +90,7 @@ std::optional<Listener> parse_listener(internal::ValuesReader& values, std::stri
   if (scheme == std::string_view::npos) return fail("a listener is NAME://host:port");
   const auto address = parse_host_port(text.substr(scheme + 3));
   if (!address) return fail("a listener is NAME://host:port, with a port from 0 to 65535");
-  Listener listener{.name = upper(text.substr(0, scheme)),
+  Listener listener{.name = base::upper(text.substr(0, scheme)),
                     .protocol = SecurityProtocol::kPlaintext,
                     .host = address->host,
                     .port = address->port};
@@ -177,10 +170,10 @@ void read_inter_broker(internal::ValuesReader& values, const Protocols& protocol
                        NetworkConfig& network) {
   const auto name = values.maybe_text(kInterBrokerKey);
   if (!name) {
-    network.inter_broker_listener = upper(values.text("security.inter.broker.protocol"));
+    network.inter_broker_listener = base::upper(values.text("security.inter.broker.protocol"));
     return;
   }
-  network.inter_broker_listener = upper(*name);
+  network.inter_broker_listener = base::upper(*name);
   if (values.is_set("security.inter.broker.protocol")) {
     values.error(kInterBrokerKey,
                  "Only one of inter.broker.listener.name and "
@@ -254,7 +247,7 @@ void read_quorum(ValuesReader& values, BrokerConfig& config) {
 void read_listeners(ValuesReader& values, BrokerConfig& config) {
   NetworkConfig& network = config.network;
   for (const auto& name : values.list(kControllersKey)) {
-    network.controller_listener_names.push_back(upper(name));
+    network.controller_listener_names.push_back(base::upper(name));
   }
   const auto& controllers = network.controller_listener_names;
   const auto entries = values.list(kListenersKey);

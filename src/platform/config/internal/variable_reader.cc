@@ -3,18 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
 #include "config/image_variables.h"
 
 namespace moldau::config::internal {
 
-std::string in_lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return lower;
-}
-
 std::string listener_name_of(std::string_view entry) {
-  return in_lower_case(trim(entry.substr(0, entry.find(':'))));
+  return base::lower(base::trim(entry.substr(0, entry.find(':'))));
 }
 
 std::string without_last_newlines(std::string text) {
@@ -32,7 +27,8 @@ VariableReader::VariableReader(const ProviderSources& sources, Properties& prope
     : sources_(&sources), properties_(&properties), applied_(&applied) {
   const auto given = [&](const std::string& name) {
     const auto found = sources.environment.find(name);
-    return found == sources.environment.end() || trim(found->second).empty() ? "" : found->second;
+    return found == sources.environment.end() || base::trim(found->second).empty() ? ""
+                                                                                   : found->second;
   };
   for (const ImageVariable& row : image_variables()) {
     const std::string first(row.use == VariableUse::kOtherName ? row.target : row.name);
@@ -60,7 +56,7 @@ std::string VariableReader::spelling(std::string_view variable) const {
 }
 
 std::string VariableReader::setting(std::string_view key) const {
-  return std::string(trim(properties_->get(key).value_or("")));
+  return std::string(base::trim(properties_->get(key).value_or("")));
 }
 
 bool VariableReader::is_from_variable(std::string_view key) const {
@@ -76,7 +72,7 @@ std::vector<UsedListener> VariableReader::listeners() const {
   for (const std::string& entry : split_list(setting("listener.security.protocol.map"))) {
     protocols[listener_name_of(entry)] = listener_name_of(entry.substr(entry.rfind(':') + 1));
   }
-  const auto controllers = split_list(in_lower_case(setting("controller.listener.names")));
+  const auto controllers = split_list(base::lower(setting("controller.listener.names")));
   std::string of_brokers = setting("inter.broker.listener.name");
   if (of_brokers.empty()) of_brokers = setting("security.inter.broker.protocol");
   if (of_brokers.empty()) of_brokers = "PLAINTEXT";
@@ -91,7 +87,7 @@ std::vector<UsedListener> VariableReader::listeners() const {
                     .tls = protocol == "ssl" || protocol == "sasl_ssl",
                     .sasl = protocol == "sasl_plaintext" || protocol == "sasl_ssl",
                     .of_controllers = std::ranges::count(controllers, name) > 0,
-                    .between_brokers = name == in_lower_case(of_brokers)});
+                    .between_brokers = name == base::lower(of_brokers)});
   }
   return used;
 }

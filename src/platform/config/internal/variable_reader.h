@@ -63,7 +63,6 @@ class VariableReader {
   Values spellings_;
 };
 
-[[nodiscard]] std::string in_lower_case(std::string_view text);
 // Returns the NAME of NAME://host:port or NAME:PROTOCOL, in lower case.
 [[nodiscard]] std::string listener_name_of(std::string_view entry);
 // Removes trailing newlines, as a shell does when it reads a file into a variable.

@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <fcntl.h>
 #include <mutex>
+#include <ranges>
 #include <set>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -12,6 +13,7 @@
 
 #include "base/result.h"
 #include "base/secret.h"
+#include "base/text.h"
 #include "io/internal/descriptor.h"
 #include "io/internal/kerberos_library.h"
 #include "rt/disk.h"
@@ -57,13 +59,9 @@ std::string service_and_realm(const std::string& principal) {
 }
 
 std::string some_principals(const std::set<std::string>& names) {
-  std::string text;
-  std::size_t count = 0;
-  for (const std::string& name : names) {
-    if (count++ == kKeytabNamesShown) return text + " and others";
-    text += (text.empty() ? "" : ", ") + name;
-  }
-  return text.empty() ? "nobody" : text;
+  if (names.empty()) return "nobody";
+  const std::string text = base::join(std::views::take(names, kKeytabNamesShown));
+  return names.size() > kKeytabNamesShown ? text + " and others" : text;
 }
 
 rt::TicketError::Kind kind_of_refusal(OM_uint32 major, OM_uint32 minor) {

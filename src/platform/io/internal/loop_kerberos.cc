@@ -16,6 +16,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "io/internal/address.h"
 #include "io/internal/descriptor.h"
 #include "io/internal/event_loop.h"
@@ -29,7 +30,7 @@ using HeldTicketRef = std::shared_ptr<const HeldTicket>;
 using TicketOrWhy = std::expected<HeldTicketRef, std::string>;
 
 std::string lower_case_host(std::string host) {
-  for (char& c : host) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  host = base::lower(host);
   if (host.ends_with('.')) host.pop_back();
   return host;
 }

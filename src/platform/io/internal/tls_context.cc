@@ -7,6 +7,7 @@
 #include <openssl/x509v3.h>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "io/internal/certificate.h"
 #include "io/internal/key_chain.h"
 #include "io/internal/key_store.h"
@@ -42,11 +43,10 @@ TlsStep choose_ciphers(OpenSslContext::State& state, const rt::TlsSettings& sett
     if (suite == "TLS_EMPTY_RENEGOTIATION_INFO_SCSV") continue;
     const std::string_view own = OPENSSL_cipher_name(suite.c_str());
     if (own == "(NONE)" || suite.contains("_anon_") || suite.contains("_NULL_")) {
-      unserved += (unserved.empty() ? "" : ", ") + suite;
+      base::append_listed(unserved, suite);
       continue;
     }
-    std::string& list = suite.contains("_WITH_") ? tls12 : tls13;
-    list += (list.empty() ? "" : ":") + std::string(own);
+    base::append_listed(suite.contains("_WITH_") ? tls12 : tls13, own, ":");
   }
   const bool has12 =
       settings.tls12 && !tls12.empty() && SSL_CTX_set_cipher_list(context, tls12.c_str()) == 1;

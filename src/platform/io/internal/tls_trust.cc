@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <ctime>
+#include <ranges>
 
 #include <openssl/x509v3.h>
 
+#include "base/text.h"
 #include "io/internal/certificate.h"
 
 namespace moldau::io::internal {
@@ -26,10 +28,7 @@ int is_usable_issuer(X509_STORE_CTX* check, X509* certificate, X509* issuer) {
 
 std::string listed_names(const rt::Certificate& certificate) {
   constexpr std::size_t kNamesShownMax = 8;
-  std::string text;
-  for (std::size_t i = 0; i < std::min(certificate.names.size(), kNamesShownMax); ++i) {
-    text += (i == 0 ? "" : ", ") + certificate.names[i];
-  }
+  const std::string text = base::join(std::views::take(certificate.names, kNamesShownMax));
   return text.empty() ? "it has no alternative names" : "it is for " + text;
 }
 

@@ -3,6 +3,8 @@
 #include <array>
 #include <utility>
 
+#include "base/text.h"
+
 namespace moldau::serde::json_schema {
 namespace {
 
@@ -58,10 +60,10 @@ std::string described(Types types) {
   std::string text;
   for (const auto& [name, some] : kTypeNames) {
     if ((types & some) != some) continue;
-    text.append(text.empty() ? "" : " or ").append(name);
+    base::append_listed(text, name, " or ");
     types ^= some;
   }
-  if (types == kFraction) text.append(text.empty() ? "" : " or ").append("number with a fraction");
+  if (types == kFraction) base::append_listed(text, "number with a fraction", " or ");
   return text;
 }
 

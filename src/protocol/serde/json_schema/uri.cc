@@ -5,6 +5,7 @@
 
 #include "base/hex_text.h"
 #include "base/number_text.h"
+#include "base/text.h"
 
 namespace moldau::serde::json_schema {
 namespace {
@@ -33,9 +34,7 @@ std::string without_dots(std::string_view path) {
       kept.push_back(segment);
     }
   }
-  std::string out;
-  for (std::size_t i = 0; i < kept.size(); ++i) out.append(i > 0 ? "/" : "").append(kept[i]);
-  return out;
+  return base::join(kept, "/");
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 
 #include "base/base64.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "base/text_file.h"
 #include "serde/internal/errors.h"
 #include "serde/protobuf/spelling.h"
@@ -90,7 +91,7 @@ std::string default_json_name(std::string_view field) {
   std::string name;
   bool capital = false;
   for (const char c : field) {
-    if (c != '_') name += capital && c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+    if (c != '_') name += capital ? base::upper(c) : c;
     capital = c == '_';
   }
   return name;

@@ -9,6 +9,7 @@
 #include "base/endian.h"
 #include "base/result.h"
 #include "rt/call.h"
+#include "rt/random.h"
 #include "rt/sleep.h"
 #include "rt/work.h"
 #include "storage/internal/cleaner/batch_chunks.h"
@@ -35,13 +36,6 @@ constexpr base::Duration kRestMax = std::chrono::milliseconds(20);
 constexpr std::uint64_t kWrittenBackBytes = std::uint64_t{1} << 20;
 // Positions in an index have 31 bits.
 constexpr std::uint64_t kCleanedSegmentBytesMax = std::numeric_limits<std::int32_t>::max();
-
-base::SipKey fresh_secret(rt::Loop& loop) {
-  std::array<std::byte, 16> bytes{};
-  loop.fill_random(bytes);
-  return {.low = base::load_be<std::uint64_t>(bytes.data()),
-          .high = base::load_be<std::uint64_t>(bytes.data() + 8)};
-}
 
 // Those of whose last batches one may lie below `upto`: a log can have very many producers.
 std::vector<LastOfProducer> last_of_producers(const logstate::ProducerState& state,
@@ -120,7 +114,7 @@ CompactionRules LogCleaner::rules() const {
           // No more keys than offsets.
           .keys_max = std::clamp(static_cast<std::size_t>(range_.upto - range_.from),
                                  std::size_t{1}, share_.keys_max),
-          .secret = fresh_secret(*log_->store->loop),
+          .secret = rt::random_key(*log_->store->loop),
           .now = time.earliest - paused,
           .delete_horizon = time.stamp + kept.count(),
           .tombstones_kept_from = log_->options->tombstones_kept_from,

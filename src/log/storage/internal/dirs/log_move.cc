@@ -7,6 +7,7 @@
 
 #include "base/result.h"
 #include "logstate/leader_epoch_cache.h"
+#include "rt/random.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/deferred_writes.h"
 #include "storage/internal/log/log_append.h"
@@ -17,7 +18,6 @@
 #include "storage/internal/log/txn_index.h"
 #include "storage/internal/own_file.h"
 #include "storage/internal/pace.h"
-#include "storage/internal/random_id.h"
 #include "storage/internal/recovery/damage.h"
 #include "storage/internal/recovery/log_loader.h"
 #include "storage/internal/store_state.h"
@@ -65,7 +65,7 @@ rt::Task<Result<void>> LogMove::begin() {
   bytes_ = 0;
   truncations_ = log.truncations;
   path_ = target().path() + "/" +
-          suffixed_directory_name(log.partition, random_id(*log.store->loop), "-future");
+          suffixed_directory_name(log.partition, rt::random_uuid(*log.store->loop), "-future");
   const auto made = co_await disk_of(log).make_directories(path_);
   if (!made) co_return failed_there("create", path_, made.error());
   CO_TRY(co_await write_small(std::string(kPartitionMetadataName),
@@ -409,7 +409,7 @@ rt::Task<> LogMove::remove_files() {
   if (has_the_name) {
     const std::string away =
         target().path() + "/" +
-        suffixed_directory_name(log_->partition, random_id(*log_->store->loop), "-delete");
+        suffixed_directory_name(log_->partition, rt::random_uuid(*log_->store->loop), "-delete");
     if (co_await disk.rename(path_, away)) path_ = away;
     if (!co_await disk.sync_directory(target().path())) co_return;  // The next start tells.
   }

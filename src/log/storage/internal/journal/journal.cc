@@ -10,9 +10,9 @@
 #include "base/prefetch.h"
 #include "base/result.h"
 #include "rt/call.h"
+#include "rt/random.h"
 #include "rt/sleep.h"
 #include "rt/sync.h"
-#include "storage/internal/random_id.h"
 
 namespace moldau::storage::internal {
 
@@ -156,7 +156,7 @@ void Journal::become_writer(const JournalEvidence& evidence) {
 rt::Task<Result<void>> Journal::discard(JournalEvidence evidence) {
   const std::uint64_t counter = found_.has_value() ? found_->counter : 0;
   header_.counter = counter;
-  header_.journal_id = random_id(*loop_);
+  header_.journal_id = rt::random_uuid(*loop_);
   header_.quorum_epoch = evidence.quorum_epoch;
   for (std::size_t slot = 0; slot < slot_count_; ++slot) free_slots_.push_back(slot);
   become_writer(evidence);
@@ -170,7 +170,7 @@ rt::Task<Result<void>> Journal::adopt(JournalEvidence evidence, AdoptedRegions a
   header_.directory_id = options_.directory_id;
   // Without a live region the entries are numbered from 0 again. Under the same id, those that
   // earlier regions have left in the slots would pass for later ones.
-  if (adopted.regions.empty()) header_.journal_id = random_id(*loop_);
+  if (adopted.regions.empty()) header_.journal_id = rt::random_uuid(*loop_);
   std::vector<bool> taken(slot_count_, false);
   for (const auto& [number, slot] : adopted.regions) {
     live_.push_back({.number = number, .slot = slot});

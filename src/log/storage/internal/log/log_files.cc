@@ -5,6 +5,7 @@
 
 #include "base/planted.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "rt/scope.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/deferred_writes.h"
@@ -186,7 +187,7 @@ std::optional<base::TopicId> parse_partition_metadata(std::string_view text) {
   }
   std::string_view id = take_line(text);
   if (!id.starts_with(kTopicIdKey)) return std::nullopt;
-  const auto parsed = base::Uuid::parse(trimmed(id.substr(kTopicIdKey.size())));
+  const auto parsed = base::Uuid::parse(base::trim(id.substr(kTopicIdKey.size()), kFileBlanks));
   if (!parsed.has_value() || parsed->is_zero()) return std::nullopt;
   return base::TopicId(*parsed);
 }

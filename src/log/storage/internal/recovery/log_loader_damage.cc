@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "storage/internal/dirs/checkpoint_file.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/log_files.h"
@@ -252,7 +253,7 @@ rt::Task<> LogLoader::keep_what_follows(std::size_t index, std::uint64_t positio
       LOG_WARN(log.store->loop->log(), "storage",
                "what lies behind the end of {path} goes: {error}", log.path, path.error().message);
     } else if (!path->empty()) {
-      kept += (kept.empty() ? "" : ", ") + *path;
+      base::append_listed(kept, *path);
     }
   };
   add(co_await keep_rest(log.segments[index], bounds_of(index), position));
