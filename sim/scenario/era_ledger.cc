@@ -6,6 +6,7 @@
 #include <fmt/core.h>
 
 #include "base/number_text.h"
+#include "base/text.h"
 
 namespace moldau::sim {
 namespace {
@@ -67,7 +68,7 @@ RecordSet EraLedger::of_topic(std::string_view topic) const {
 }
 
 std::string EraLedger::text_of(const RecordSet& records) const {
-  std::string text = fmt::format("{} record(s)", records.size());
+  std::string text = base::counted(records.size(), "record");
   std::size_t named = 0;
   for (const std::size_t number : records) {
     if (++named >= kRecordsNamedMax && named < records.size()) continue;

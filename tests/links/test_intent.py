@@ -178,4 +178,4 @@ def test_a_chain_says_that_it_does_not_compare_with_the_writer(folder):
         ap.wait("a healthy chain has no problem", lambda: not ap.link("us")["topics"][0]["problem"])
         us.run("link", "pause", "eu")
         eu.write("orders", ["two", "three"])
-        ap.wait_for_state("us", "orders", "mirroring", "lacks 2 record(s)")
+        ap.wait_for_state("us", "orders", "mirroring", "lacks 2 records")

@@ -26,7 +26,7 @@ def test_each_record_arrives_once_in_every_region(folder):
         merge_all(regions, "chat")
         asia.wait_for_state("eu", "chat", "refused", "moldau topic create chat --partitions 2")
         asia.create_topic("chat", 1)
-        asia.wait_for_state("eu", "chat", "refused", "1 partition(s) here and 2 at the source")
+        asia.wait_for_state("eu", "chat", "refused", "1 partition here and 2 at the source")
         asia.run("topic", "alter", "chat", "--partitions", 2)
         asia.write("chat", numbered("asia", 0, 20), *KEYED)
         wait_until_merged(regions, "chat")

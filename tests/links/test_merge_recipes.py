@@ -47,7 +47,7 @@ def test_verify_names_what_a_lost_region_has_left_in_only_one_other(folder):
         names_asia(eu, "us", "source")
         us.run("link", "delete", "asia")
         said = us.run("link", "verify", "eu", status=1).stdout
-        expect(f"lacks 20 record(s) that were written in cluster {asia.id} (asia)" in said, said)
+        expect(f"lacks 20 records that were written in cluster {asia.id} (asia)" in said, said)
         us.run("link", "forget", asia.id)
         for each in names_asia(us, "eu", "here", None):
             records = eu.run("consume", "chat", "-p", each["partition"], "--from",

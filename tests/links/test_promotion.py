@@ -251,6 +251,6 @@ def test_apache_kafka_holds_no_switchover_for_other_offsets_and_late_records_are
             expect(new.query("link", "switchover", "kafka")["nothing_lost"], "something is lost")
         expect(new.committed("wallet") == {("orders", 0): 4}, new.committed("wallet"))
         new.write("orders", range(3), "-b", address)
-        told = new.wait_for_state("kafka", "orders", "promoted", "3 record(s) that are not here")
+        told = new.wait_for_state("kafka", "orders", "promoted", "3 records that are not here")
         expect(told["lag_records"] == 3, told)
-        new.wait("check tells", lambda: "3 record(s)" in new.run("check", status=None).stdout)
+        new.wait("check tells", lambda: "3 records" in new.run("check", status=None).stdout)

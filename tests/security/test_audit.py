@@ -193,7 +193,7 @@ def change_links(cluster):
     with Region(cluster.folder, "south") as south:
         south.run("link", "create", "in", "--source", cluster[1].bootstrap, "--topics", "none",
                   "--copy", "users")
-        wait_for_entry(cluster, f"user(s) to link in of cluster {south.id}")
+        wait_for_entry(cluster, f" to link in of cluster {south.id}")
         yield "ExportUsers", "exported the SCRAM credentials of"
     with Region(cluster.folder, "east", settings=AUDITED) as east:
         east.run("link", "create", "in", "--source", cluster[1].bootstrap, "--topics", "a")

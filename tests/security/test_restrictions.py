@@ -125,7 +125,7 @@ def test_attempts_on_the_trail_and_a_repair_are_audited(folder):
         expect(not notes.exists(), "a dry run gives nothing up")
         cluster.run("log", "repair", node.data)
         cluster.start()
-        wait_for_entry(cluster, f"log repair gave up 1 offset(s) from 0 on in {segment}")
+        wait_for_entry(cluster, f"log repair gave up 1 offset from 0 on in {segment}")
         cluster.wait("the next start repeats nothing", lambda: not notes.exists())
 
 

@@ -6,6 +6,7 @@
 
 #include "base/control_characters.h"
 #include "base/number_text.h"
+#include "base/text.h"
 #include "base/utf8.h"
 
 namespace moldau::broker {
@@ -87,11 +88,10 @@ std::string Health::sentence(HealthKind kind) const {
   text.append(" ").append(finding.count == 1 ? info.one : info.many);
   // The cause of a lost quorum is a whole sentence, which begins with the same words.
   if (finding.cause.starts_with(text)) return finding.cause;
-  std::string_view separator = " (";
-  for (const std::string& example : finding.examples) {
-    text.append(std::exchange(separator, ", ")).append(example);
+  if (!finding.examples.empty()) {
+    text += " (" + base::join(finding.examples) +
+            (finding.count > finding.examples.size() ? ", ...)" : ")");
   }
-  if (!finding.examples.empty()) text += finding.count > finding.examples.size() ? ", ...)" : ")";
   return finding.cause.empty() ? text : text + ": " + finding.cause;
 }
 

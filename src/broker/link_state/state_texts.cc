@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/number_text.h"
+#include "base/text.h"
 #include "config/lineage_settings.h"
 #include "config/link_history.h"
 
@@ -54,11 +55,7 @@ bool parse(std::string_view text, std::vector<std::string>& value) {
   return true;
 }
 
-std::string print(const std::vector<std::string>& value) {
-  std::string text;
-  for (const std::string& name : value) text += (text.empty() ? "" : ",") + name;
-  return text;
-}
+std::string print(const std::vector<std::string>& value) { return config::join_list(value); }
 
 bool parse(std::string_view text, std::int64_t& value) {
   return parse_natural(text, value) && value <= kCountMax;
@@ -87,9 +84,7 @@ bool parse(std::string_view text, std::vector<base::TopicId>& value) {
 }
 
 std::string print(const std::vector<base::TopicId>& value) {
-  std::string text;
-  for (const base::TopicId& id : value) text += (text.empty() ? "" : ",") + print(id);
-  return text;
+  return base::join(value, ",", [](const base::TopicId& id) { return print(id); });
 }
 
 bool parse(std::string_view text, Offsets& value) {

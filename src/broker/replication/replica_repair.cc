@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/planted.h"
+#include "base/text.h"
 #include "metadata/withdrawn_directory.h"
 #include "replica/repair.h"
 #include "replication/hole_filler.h"
@@ -33,10 +34,8 @@ constexpr int kReturnReportsMax = 10;
 
 void log_wait_for_copy(rt::Loop& loop, const Partition& partition,
                        const replica::RepairFacts& facts) {
-  std::string brokers;
-  for (const base::BrokerId id : replica::other_candidates(facts)) {
-    brokers += (brokers.empty() ? "" : ",") + std::to_string(id.value());
-  }
+  const std::string brokers =
+      base::join(replica::other_candidates(facts), ",", &base::BrokerId::value);
   const std::string selection = "--topic " + partition.topic().value() + " --partition " +
                                 std::to_string(partition.id().partition.value()) + " --without " +
                                 brokers;

@@ -9,6 +9,7 @@
 
 #include "apis/api.h"
 #include "apis/broker_services.h"
+#include "base/text.h"
 #include "config/link_settings.h"
 #include "config/memory_budget.h"
 #include "record/builder.h"
@@ -191,8 +192,7 @@ std::optional<AuditEntry> AuditTrail::report_gap(const Drops& dropped, Drops& re
     const std::uint64_t more = dropped[kind] - std::exchange(reported[kind], dropped[kind]);
     if (more == 0) continue;
     count += more;
-    detail += (detail.empty() ? "" : ", ") + std::to_string(more) + " " +
-              std::string(kAuditKindNames[kind]);
+    base::append_listed(detail, fmt::format("{} {}", more, kAuditKindNames[kind]));
   }
   if (count == 0) return std::nullopt;
   const base::Timestamp time = loop_->wall_now();

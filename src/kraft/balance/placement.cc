@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/text.h"
+
 namespace moldau::balance {
 
 BrokerIds PlacedPartition::target() const {
@@ -24,11 +26,7 @@ std::int64_t Disk::bytes_above_margin(int percent) const {
 }
 
 std::string broker_list(const BrokerIds& ids) {
-  std::string text;
-  for (const base::BrokerId id : ids) {
-    text += (text.empty() ? "" : ",") + std::to_string(id.value());
-  }
-  return text;
+  return base::join(ids, ",", &base::BrokerId::value);
 }
 
 }  // namespace moldau::balance

@@ -3,6 +3,8 @@
 #include <utility>
 #include <variant>
 
+#include "base/text.h"
+
 namespace moldau::controller {
 namespace {
 
@@ -14,13 +16,9 @@ metadata::Record level_record(std::string_view name, std::int16_t level) {
 }
 
 std::string served_names() {
-  std::string names;
-  for (const auto& feature : metadata::supported_features()) {
-    if (!names.empty()) names += ", ";
-    names += std::string(feature.name) + " " + std::to_string(feature.range.min) + " to " +
-             std::to_string(feature.range.max);
-  }
-  return names;
+  return base::join(metadata::supported_features(), ", ", [](const auto& feature) {
+    return fmt::format("{} {} to {}", feature.name, feature.range.min, feature.range.max);
+  });
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "base/secret.h"
+#include "base/text.h"
 #include "base/trace.h"
 #include "config/era.h"
 #include "config/lineage_settings.h"
@@ -58,12 +59,9 @@ std::string effect_of(ConfigType type, const config::Key* key) {
 }
 
 std::string owner_of(const wire::ClientQuotaRecord& record) {
-  std::string owner;
-  for (const auto& part : record.entity) {
-    owner += (owner.empty() ? "" : ", ") + part.entity_type + " " +
-             part.entity_name.value_or("(default)");
-  }
-  return owner;
+  return base::join(record.entity, ", ", [](const auto& part) {
+    return part.entity_type + " " + part.entity_name.value_or("(default)");
+  });
 }
 
 template <class Record>

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
 #include "metadata/moldau_version.h"
 #include "quorum/loop_raft_driver.h"
 #include "rt/sleep.h"
@@ -19,11 +20,8 @@ constexpr base::Duration kChangeRetry = std::chrono::milliseconds(50);
 constexpr base::Duration kOwnEntryLook = std::chrono::milliseconds(500);
 
 std::string voters_text(const raft::VoterSet& voters) {
-  std::string text;
-  for (const auto& [id, voter] : voters.by_id()) {
-    text += (text.empty() ? "" : ", ") + voter.key.to_string();
-  }
-  return text;
+  return base::join(voters.by_id(), ", ",
+                    [](const auto& voter) { return voter.second.key.to_string(); });
 }
 
 }  // namespace

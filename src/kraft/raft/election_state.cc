@@ -7,6 +7,7 @@
 
 #include "base/crc32c.h"
 #include "base/result.h"
+#include "base/text.h"
 
 namespace moldau::raft {
 
@@ -44,10 +45,9 @@ std::string encode_quorum_state(const ElectionState& state, KRaftVersion kraft_v
           number("votedId", voted.id.value());
   if (kraft_version == kKRaftVersion0) {
     text += number("appliedOffset", 0) + "\"currentVoters\":[";
-    for (std::size_t i = 0; i < state.voters.size(); ++i) {
-      if (i > 0) text += ",";
-      text += "{\"voterId\":" + std::to_string(state.voters[i].value()) + "}";
-    }
+    text += base::join(state.voters, ",", [](base::BrokerId id) {
+      return "{\"voterId\":" + std::to_string(id.value()) + "}";
+    });
     return with_checksum(text + "],\"data_version\":0");
   }
   return with_checksum(text + "\"votedDirectoryId\":\"" + voted.directory.to_string() +

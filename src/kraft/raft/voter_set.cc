@@ -3,6 +3,8 @@
 #include <charconv>
 #include <utility>
 
+#include "base/text.h"
+
 namespace moldau::raft {
 
 std::string ReplicaKey::to_string() const {
@@ -48,12 +50,6 @@ std::optional<T> parse_number(std::string_view text) {
   return value;
 }
 
-std::string_view trimmed(std::string_view text) {
-  const auto first = text.find_first_not_of(" \t");
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(" \t") - first + 1);
-}
-
 std::optional<VoterNode> parse_static_voter(std::string_view text, std::string_view listener) {
   const auto at = text.find('@');
   const auto colon = text.rfind(':');
@@ -77,7 +73,7 @@ std::optional<std::string> parse_static_voters(std::string_view text, std::strin
                                                VoterSet& voters) {
   while (!text.empty()) {
     const auto comma = text.find(',');
-    const std::string_view entry = trimmed(text.substr(0, comma));
+    const std::string_view entry = base::trim(text.substr(0, comma), " \t");
     text = comma == std::string_view::npos ? std::string_view{} : text.substr(comma + 1);
     auto voter = parse_static_voter(entry, listener);
     if (!voter) {
@@ -96,7 +92,7 @@ std::optional<std::string> parse_initial_voters(std::string_view text, std::stri
                                                 VoterSet& voters) {
   for (bool more = true; more;) {
     const auto comma = text.find(',');
-    const std::string_view entry = trimmed(text.substr(0, comma));
+    const std::string_view entry = base::trim(text.substr(0, comma), " \t");
     more = comma != std::string_view::npos;
     if (more) text.remove_prefix(comma + 1);
     const auto colon = entry.rfind(':');

@@ -15,6 +15,7 @@
 #include "apis/broker_services.h"
 #include "apis/forward.h"
 #include "apis/handlers.h"
+#include "base/text.h"
 #include "config/providers.h"
 #include "config/stored_checks.h"
 #include "config/table.h"
@@ -51,7 +52,7 @@ std::optional<ConfigRefusal> check_names(const Resource& resource) {
   for (const auto& config : resource.configs) {
     if (!names.insert(config.name).second) return bad_change("Error due to duplicate config keys");
     if (config.value || removes(config)) continue;
-    without_value += (without_value.empty() ? "" : ", ") + config.name;
+    base::append_listed(without_value, config.name);
   }
   if (without_value.empty()) return std::nullopt;
   return bad_change("Null value not supported for : " + without_value);

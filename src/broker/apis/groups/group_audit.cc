@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/text.h"
 #include "controller_server/admin_changes.h"
 
 namespace moldau::broker {
@@ -43,9 +44,9 @@ void audit_reset(ApiContext& shard, const RequestContext& context,
           !taken.contains({topic.topic_id.to_string(), partition.partition_index})) {
         continue;
       }
-      offsets += (offsets.empty() ? "" : ", ") + topic.name.value() + "-" +
-                 std::to_string(partition.partition_index.value()) + "=" +
-                 std::to_string(partition.committed_offset.value());
+      base::append_listed(
+          offsets, fmt::format("{}-{}={}", topic.name.value(), partition.partition_index.value(),
+                               partition.committed_offset.value()));
     }
   }
   if (offsets.empty()) return;

@@ -11,6 +11,7 @@
 #include "apis/ask_coordinator.h"
 #include "apis/auto_create.h"
 #include "apis/broker_services.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "controller/topic_name.h"
 #include "metadata/reserved_topics.h"
@@ -117,16 +118,11 @@ rt::Task<std::string> create_internal_topics(ApiContext* shard, RequestContext c
   });
   if (denied) co_return "; Unauthorized to CREATE on topics " + *denied + ".";
   const auto failed = co_await create_topics_as_caller(shard, context, std::move(missing));
-  std::string errors;
-  std::size_t count = 0;
-  for (const auto& [name, failure] : failed) {
-    if (count++ == kCreationErrorsShown) break;
-    errors += (errors.empty() ? "" : ", ") + name.value() + " (" +
-              std::string(base::utf8_prefix(failure.message, kTopicListBytesMax)) + ")";
-  }
-  if (failed.size() > kCreationErrorsShown) {
-    errors += " and " + std::to_string(failed.size() - kCreationErrorsShown) + " more";
-  }
+  const std::string errors = base::join_some(failed, kCreationErrorsShown, [](const auto& each) {
+    const auto& [name, failure] = each;
+    return fmt::format("{} ({})", name.value(),
+                       base::utf8_prefix(failure.message, kTopicListBytesMax));
+  });
   co_return failed.empty() ? std::string() : "; Creation failed: " + errors + ".";
 }
 

@@ -6,6 +6,7 @@
 #include "apis/broker_services.h"
 #include "apis/security/commit_rights.h"
 #include "apis/security/residency_gate.h"
+#include "base/text.h"
 #include "config/letter_keys.h"
 #include "config/link_settings.h"
 #include "config/principal.h"
@@ -87,7 +88,7 @@ std::string letter_order_refusal(const ApiContext& shard, const config::Values& 
     std::string refusal = letter_author_refusal(shard, author, source, copies);
     if (refusal.empty()) continue;
     why = std::move(refusal);
-    keys += (keys.empty() ? "" : " and ") + key;
+    base::append_listed(keys, key, " and ");
   }
   if (why.empty()) return {};
   return why + "; unset " + keys + ", or set that again as a user who may read the topic";

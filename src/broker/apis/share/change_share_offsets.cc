@@ -9,6 +9,7 @@
 #include "apis/may.h"
 #include "apis/share/share_offsets.h"
 #include "apis/share/share_work.h"
+#include "base/text.h"
 #include "controller_server/admin_changes.h"
 #include "wire/copied_offsets.h"
 
@@ -123,9 +124,8 @@ rt::Task<wire::AlterShareGroupOffsetsResponse> handle_alter_share_offsets(
       }
       if (failure != nullptr) set_share_error(partition, failure->error, failure->message);
       if (change.failures.contains(place)) continue;
-      offsets += (offsets.empty() ? "" : ", ") + topic.topic_name.value() + "-" +
-                 std::to_string(place.partition.value()) + "=" +
-                 std::to_string(start->second.value());
+      base::append_listed(offsets, fmt::format("{}-{}={}", topic.topic_name.value(),
+                                               place.partition.value(), start->second.value()));
     }
     if (offsets.empty() || by_link) continue;
     changes.add("set the offsets of share group " + group.value() + ": " + offsets);

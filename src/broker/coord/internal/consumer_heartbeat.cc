@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "coord/internal/consumer_requests.h"
 #include "coord/internal/consumer_step.h"
 #include "coord/internal/conversion.h"
@@ -70,11 +71,9 @@ OrGroupError<void> check_beat(const Shard& shard, const Caller& caller,
   const auto& served = shard.settings.consumers.assignors;
   const auto& asked = request.server_assignor;
   if (!asked || std::ranges::find(served, *asked) != served.end()) return {};
-  std::string list;
-  for (const std::string& name : served) list += (list.empty() ? "" : ", ") + name;
-  return group_error(
-      ErrorCode::kUnsupportedAssignor,
-      "ServerAssignor " + *asked + " is not supported. Supported assignors: " + list + ".");
+  return group_error(ErrorCode::kUnsupportedAssignor,
+                     "ServerAssignor " + *asked +
+                         " is not supported. Supported assignors: " + base::join(served) + ".");
 }
 
 // One heartbeat on its way through the checks and the group.

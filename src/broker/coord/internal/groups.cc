@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/heap_bytes.h"
+#include "base/text.h"
 #include "coord/internal/consumer_step.h"
 #include "coord/internal/offsets.h"
 #include "coord/internal/shard.h"
@@ -20,14 +21,7 @@ using wire::ErrorCode;
 constexpr std::int16_t kDescribeNotFoundVersion = 6;
 
 std::string trimmed_lower(std::string_view text) {
-  constexpr std::string_view kBlank = " \t\r\n";
-  const std::size_t first = text.find_first_not_of(kBlank);
-  if (first == std::string_view::npos) return {};
-  std::string lower(text.substr(first, text.find_last_not_of(kBlank) - first + 1));
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return lower;
+  return base::lower(base::trim(text, base::kWhitespace));
 }
 
 // An empty filter lets everything pass.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "coord/internal/consumer_step.h"
 #include "coord/internal/groups.h"
@@ -369,7 +370,7 @@ class StreamsBeat {
                                      &StreamsProfile::KeyValue::key)) {
         continue;
       }
-      missing += (missing.empty() ? "" : ", ") + tag;
+      base::append_listed(missing, tag);
     }
     if (missing.empty() || caller_->version < kMissingTagsVersion) return;
     add_status(response, kMissingClientTags,

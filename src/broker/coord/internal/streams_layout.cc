@@ -1,11 +1,13 @@
 #include "coord/internal/streams_layout.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 #include <utility>
 #include <variant>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "coord/internal/topics_hash.h"
 #include "coord/internal/utf16.h"
 
@@ -31,7 +33,7 @@ std::unexpected<LayoutFault> badly_partitioned(std::string detail) {
 std::unexpected<LayoutFault> unequal_partitions(const PartitionCounts& topics) {
   std::string list;
   for (const auto& [topic, count] : topics) {
-    list.append(list.empty() ? "" : ", ").append(topic).append("=" + std::to_string(count));
+    base::append_listed(list, fmt::format("{}={}", topic, count));
   }
   return badly_partitioned("Following topics do not have the same number of partitions: [{" + list +
                            "}]");
@@ -39,12 +41,7 @@ std::unexpected<LayoutFault> unequal_partitions(const PartitionCounts& topics) {
 
 std::string first_topics(const std::set<std::string_view>& topics) {
   constexpr std::size_t kShown = 3;
-  std::string list;
-  std::size_t count = 0;
-  for (const std::string_view topic : topics) {
-    if (count++ == kShown) break;
-    list.append(list.empty() ? "" : ", ").append(topic);
-  }
+  const std::string list = base::join(std::views::take(topics, kShown));
   if (topics.size() <= kShown) return list;
   return list + " and " + std::to_string(topics.size() - kShown) + " additional topics";
 }

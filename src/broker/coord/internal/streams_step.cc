@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "base/text.h"
 #include "coord/internal/consumer_step.h"
 #include "coord/internal/idle_times.h"
 #include "coord/internal/shard.h"
@@ -19,9 +20,8 @@ std::vector<std::string> rack_tags_in(std::string_view list) {
   while (!list.empty()) {
     const std::string_view word = list.substr(0, list.find(','));
     list.remove_prefix(std::min(word.size() + 1, list.size()));
-    const std::size_t first = word.find_first_not_of(" \t");
-    if (first == std::string_view::npos) continue;
-    std::string tag(word.substr(first, word.find_last_not_of(" \t") - first + 1));
+    std::string tag(base::trim(word, " \t"));
+    if (tag.empty()) continue;
     if (std::ranges::find(tags, tag) == tags.end()) tags.push_back(std::move(tag));
   }
   return tags;
@@ -60,8 +60,7 @@ StreamsTerms streams_terms_of(const Shard& shard, const base::GroupId& id) {
 std::vector<StreamsEpoch::LastAssignmentConfig> assignment_configs(const StreamsTerms& terms) {
   std::vector<StreamsEpoch::LastAssignmentConfig> configs{
       {.key = "num.standby.replicas", .value = std::to_string(terms.standbys), .unknown_tags = {}}};
-  std::string tags;
-  for (const std::string& tag : terms.rack_tags) tags += (tags.empty() ? "" : ",") + tag;
+  const std::string tags = base::join(terms.rack_tags, ",");
   if (!tags.empty()) {
     configs.push_back({.key = "rack.aware.assignment.tags", .value = tags, .unknown_tags = {}});
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "base/text.h"
 #include "config/table.h"
 #include "config/value.h"
 #include "pattern/pattern.h"
@@ -38,8 +39,8 @@ Subscription read_subscription(std::string name, const metadata::ConfigValues& v
     // Java's split() leaves empty parts at the end out.
     while (entry.ends_with('=')) entry.remove_suffix(1);
     const std::size_t equals = entry.find('=');
-    subscription.patterns[std::string(config::trim(entry.substr(0, equals)))] =
-        equals == std::string_view::npos ? "" : config::trim(entry.substr(equals + 1));
+    subscription.patterns[std::string(base::trim(entry.substr(0, equals)))] =
+        equals == std::string_view::npos ? "" : base::trim(entry.substr(equals + 1));
   }
   return subscription;
 }

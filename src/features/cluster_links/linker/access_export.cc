@@ -5,6 +5,7 @@
 
 #include "apis/api_context.h"
 #include "apis/forward.h"
+#include "base/text.h"
 #include "controller_server/admin_changes.h"
 #include "links/access_mark.h"
 #include "links/restored_term.h"
@@ -114,8 +115,8 @@ void audit_export(LocalCluster& local_cluster, const broker::RequestContext& con
   } else if (kind == metadata::AccessKind::kUsers) {
     const auto caller = config::LinkCaller::of(context.client_id).value_or(config::LinkCaller());
     broker::AdminChanges changes;
-    changes.add("exported the SCRAM credentials of " + std::to_string(result.items.size()) +
-                " user(s) to link " + caller.link + " of cluster " + cluster_id);
+    changes.add("exported the SCRAM credentials of " + base::counted(result.items.size(), "user") +
+                " to link " + caller.link + " of cluster " + cluster_id);
     tell(shard.admin_log(), context, changes);
   }
 }

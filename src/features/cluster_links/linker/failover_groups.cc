@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/text.h"
 #include "linker/complete_listing.h"
 #include "linker/group_offsets.h"
 
@@ -69,7 +70,8 @@ rt::Task<GroupsAtStart> raise_copied_offsets(client::Cluster* own,
   for (auto& [key, text] : texts) {
     if (remarks.size() == kRepeatsNamedMax) {
       remarks.back().reason +=
-          " " + std::to_string(texts.size() - kRepeatsNamedMax) + " more group(s) are not named.";
+          " " + base::counted(texts.size() - kRepeatsNamedMax, "more group is", "more groups are") +
+          " not named.";
       break;
     }
     remarks.push_back({.topic = key.second, .reason = std::move(text)});

@@ -22,9 +22,7 @@ std::optional<std::string> next_witnesses(std::vector<std::string> kept,
   std::ranges::sort(others);
   others.resize(std::min(others.size(), kWitnessesMax - kept.size()));
   kept.insert(kept.end(), others.begin(), others.end());
-  std::string text;
-  for (const std::string& id : kept) text += (text.empty() ? "" : ",") + id;
-  return text;
+  return config::join_list(kept);
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 
 #include "base/hash.h"
 #include "base/planted.h"
+#include "base/text.h"
 #include "links/gaps.h"
 #include "wire/committers.h"
 #include "wire/link_commands.h"
@@ -76,8 +77,8 @@ std::string lack_of(const Reports& reports, const LocalTopic& mirror, const Topi
     const std::string subject = "Partition " + std::to_string(i) + " of " + mirror.name();
     if (report == nullptr) return subject + " has no leader here.";
     if (report->high_watermark < needed[i]) {
-      return subject + " lacks " + std::to_string(needed[i] - report->high_watermark) +
-             " record(s) of the next cut.";
+      return subject + " lacks " + base::counted(needed[i] - report->high_watermark, "record") +
+             " of the next cut.";
     }
     // A source that has lost records may have grown to the same end.
     if (pull == nullptr || pull->stopped || pull->unproved) {

@@ -5,6 +5,7 @@
 
 #include "base/base64.h"
 #include "base/bytes.h"
+#include "base/text.h"
 #include "config/link_settings.h"
 #include "config/value.h"
 #include "security/cipher.h"
@@ -53,7 +54,7 @@ std::expected<LinkKeys, std::string> LinkKeys::parse(std::string_view text) {
   int number = 0;
   for (std::string_view line : config::fields_of(text, '\n')) {
     ++number;
-    line = config::trim(line);
+    line = base::trim(line);
     if (line.empty() || line.starts_with('#')) continue;
     std::string bytes = base::from_base64(line).value_or("");
     if (bytes.size() != security::kCipherKeyBytes) {

@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/text.h"
 #include "config/lineage_settings.h"
 #include "links/checkpoints.h"
 #include "links/inheritance.h"
@@ -196,7 +197,7 @@ std::string merge_refusal(const std::optional<LocalTopic>& local, bool compacted
     return "The topic is a mirror here, or fenced, and cannot be merged into.";
   }
   if (local->partitions() != source.partitions) {
-    return "The topic has " + std::to_string(local->partitions()) + " partition(s) here and " +
+    return "The topic has " + base::counted(local->partitions(), "partition") + " here and " +
            count + " at the source. Give both the same number with moldau topic alter.";
   }
   if (compacted != source.compacted()) {

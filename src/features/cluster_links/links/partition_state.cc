@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/number_text.h"
+#include "base/text.h"
 #include "link_state/state_texts.h"
 
 namespace moldau::links {
@@ -239,7 +240,7 @@ void write_checkpoints(Change& change, const config::Values& settings, const Pee
                        const std::vector<Checkpoint>& all, std::size_t first) {
   std::string text;
   for (std::size_t i = first; i < std::min(first + kCheckpointsInSetting, all.size()); ++i) {
-    text += (i == first ? "" : ",") + all[i].text();
+    base::append_listed(text, all[i].text(), ",");
   }
   const std::string key = checkpoints_key(peer, first);
   if (text != config::text_at(settings, key)) set(change, key, text);

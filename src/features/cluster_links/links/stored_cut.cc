@@ -5,6 +5,7 @@
 
 #include "base/base64.h"
 #include "base/number_text.h"
+#include "base/text.h"
 #include "links/description.h"
 
 namespace moldau::links {
@@ -127,8 +128,7 @@ void write_topic_cut(config::Values& values, const std::string& stem, const Topi
   for (std::size_t i = 0; i < cut.partitions.size(); ++i) {
     const auto& [end, stable] = cut.partitions[i];
     std::string& page = values[stem + "/e" + std::to_string(i / kCutPartitionsInPage)];
-    page += (page.empty() ? "" : ",") + std::to_string(end.value()) + "," +
-            std::to_string(end - stable);
+    base::append_listed(page, fmt::format("{},{}", end.value(), end - stable), ",");
   }
   if (!cut.committers.empty()) values[stem + "/p"] = cut.committers;
   std::string text;

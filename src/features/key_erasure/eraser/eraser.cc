@@ -10,8 +10,10 @@
 #include "base/endian.h"
 #include "base/key_hashes.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "client/producer.h"
 #include "eraser/key_search.h"
+#include "rt/random.h"
 #include "rt/scope.h"
 #include "serde/framing.h"
 #include "wire/compact_logs_request.h"
@@ -31,13 +33,6 @@ constexpr base::Duration kSurveyPauseMin = std::chrono::milliseconds(50);
 constexpr base::Duration kSurveyPauseMax = std::chrono::seconds(1);
 constexpr std::size_t kNamedKeysMax = 10;
 
-base::Uuid draw_run(rt::Loop& loop) {
-  std::array<std::byte, 2 * sizeof(std::uint64_t)> bytes{};
-  loop.fill_random(bytes);
-  return {.msb = base::load_be<std::uint64_t>(bytes.data()) | 1U,
-          .lsb = base::load_be<std::uint64_t>(bytes.data() + sizeof(std::uint64_t))};
-}
-
 bool is_refusal(const client::ClientError& error) {
   return error.kind == ClientErrorKind::kUnsupported ||
          error.code == wire::ErrorCode::kPolicyViolation ||
@@ -49,19 +44,18 @@ Remaining failure_at(base::BrokerId broker, std::string reason, bool lasting) {
 }
 
 ClientResult<void> check_known(const Order& order, const std::vector<Key>& keys) {
-  std::string named;
-  std::size_t count = 0;
+  std::vector<std::string_view> unknown;
   for (const Key& key : keys) {
-    if (!key.known && ++count <= kNamedKeysMax) named += (count == 1 ? "" : ", ") + key.label;
+    if (!key.known) unknown.push_back(key.label);
   }
-  if (count == 0 || order.if_exists) return {};
-  if (count > kNamedKeysMax) named += fmt::format(" and {} more", count - kNamedKeysMax);
+  if (unknown.empty() || order.if_exists) return {};
+  const std::string named = base::join_some(unknown, kNamedKeysMax);
   return client::fail(
       wire::ErrorCode::kResourceNotFound,
-      fmt::format("{} has no record with the key{} {}, so nothing was erased. Keys are compared as "
+      fmt::format("{} has no record with the {} {}, so nothing was erased. Keys are compared as "
                   "bytes: give one that is encoded otherwise with --hex. If a key may be gone "
                   "already, as after an earlier run, add --if-exists",
-                  order.topic.view(), count == 1 ? "" : "s", named));
+                  order.topic.view(), base::plural(unknown.size(), "key"), named));
 }
 
 // The lag promises readers the history of all keys, so an erasure does not override it. Each run
@@ -279,7 +273,8 @@ rt::Task<erasure::Reading> Eraser::read_again(bool all) {
 rt::Task<> Eraser::await_verdict() {
   rt::Loop& loop = cluster_->loop();
   const base::Instant began = loop.now();
-  request_.run = draw_run(loop);
+  request_.run = rt::random_secret(loop);
+  request_.run.msb |= 1U;  // never zero
   std::string hashes;
   for (const Key& key : order_.keys)
     base::KeyHashes::append(request_.run, base::as_bytes(key.bytes), hashes);

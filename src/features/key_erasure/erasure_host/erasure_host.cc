@@ -10,6 +10,7 @@
 #include "apis/ask_partitions.h"
 #include "apis/may.h"
 #include "apis/response_sizes.h"
+#include "base/text.h"
 #include "config/link_settings.h"
 #include "config/protection.h"
 #include "config/tier_settings.h"
@@ -109,7 +110,7 @@ std::string erasure_ban(const metadata::Image& image, const base::TopicName& top
     return "the cluster writes " + topic.value() + " itself, so no key of it can be erased";
   }
   if (protection.is_held()) {
-    return topic.value() + " is on hold (" + config::holds_text(protection.holds, ", ") +
+    return topic.value() + " is on hold (" + base::join(protection.holds) +
            "). No key can be erased until each hold is released with `moldau topic hold`";
   }
   if (protection.minimum.count() > 0) {

@@ -9,6 +9,7 @@
 #include "base/json_text.h"
 #include "base/number_text.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "config/link_settings.h"
 #include "registry/internal/calls.h"
@@ -193,15 +194,7 @@ std::string_view Call::option(std::string_view name) const {
 }
 
 // Python's client sends True.
-bool Call::flag(std::string_view name) const { return in_capitals(option(name)) == "TRUE"; }
-
-std::string in_capitals(std::string_view text) {
-  std::string out(text);
-  for (char& letter : out) {
-    if (letter >= 'a' && letter <= 'z') letter = static_cast<char>(letter - 'a' + 'A');
-  }
-  return out;
-}
+bool Call::flag(std::string_view name) const { return base::upper(option(name)) == "TRUE"; }
 
 std::string_view topic_of(std::string_view subject) {
   for (const std::string_view suffix : {"-key", "-value"}) {

@@ -7,6 +7,7 @@
 #include <fmt/core.h>
 
 #include "apis/on_partition.h"
+#include "base/text.h"
 #include "config/link_filling.h"
 #include "metadata/rack_rules.h"
 #include "metadata/schemas_topic.h"
@@ -85,7 +86,7 @@ std::string RegistryLeader::lack_of_replicas() const {
   std::string absent;
   for (const base::BrokerId replica : now->replicas) {
     if (std::ranges::find(now->isr, replica) != now->isr.end()) continue;
-    absent += (absent.empty() ? "" : ", ") + std::to_string(replica.value());
+    base::append_listed(absent, std::to_string(replica.value()));
   }
   const std::string shortage = metadata::rack_shortage(now->isr.span(), racks, wanted);
   return fmt::format(

@@ -16,6 +16,7 @@
 #include "backup/shortfall.h"
 #include "backup/tiered.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "objects/stores.h"
 #include "tier/names.h"
 #include "tiering/debts.h"
@@ -271,9 +272,9 @@ rt::Task<> Check::tell_further_partitions(base::TopicId id, std::string folder) 
   const auto stored = co_await job_->archive(folder + std::to_string(count) + "/").load();
   if (!stored || !stored->version || stored->manifest.state != tier::State::kLive) co_return;
   job_->remark(word::kOrphaned, "topic " + topic.name.value(),
-               fmt::format("the store has more than its {} partition(s), as after a start on older "
-                           "disks; a restore into another cluster brings them all back",
-                           count));
+               fmt::format("the store has more than its {}, as after a start on older disks; a "
+                           "restore into another cluster brings them all back",
+                           base::counted(count, "partition")));
 }
 
 rt::Task<Outcome<void>> Check::check_other_folders() {

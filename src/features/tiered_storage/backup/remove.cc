@@ -10,6 +10,7 @@
 #include "backup/backup_file.h"
 #include "backup/job.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "config/protection.h"
 #include "tier/names.h"
 #include "wire/tier_restore_note.h"
@@ -267,13 +268,14 @@ rt::Task<Outcome<void>> Removal::run() {
     job_->count("bytes", folder.bytes);
     job_->remark(
         word::kRemove, folder.subject,
-        fmt::format("{} object(s) with {} bytes in {}{}", folder.objects, folder.bytes,
-                    folder.prefix,
+        fmt::format("{} with {} bytes in {}{}", base::counted(folder.objects, "object"),
+                    folder.bytes, folder.prefix,
                     folder.has_records ? ", which may be the last copy of its records" : ""));
   }
   job_->count("objects", count);
   if (!job_->request().execute) co_return Outcome<void>();
-  job_->audit(fmt::format("began to remove {} object(s) of {} from the store", count, from_));
+  job_->audit(fmt::format("began to remove {} of {} from the store", base::counted(count, "object"),
+                          from_));
   job_->begin_phase("removing objects", count);
   for (Folder& folder : folders_) CO_TRY(co_await walk(&folder, true));
   if (!is_whole_ || is_own()) co_return Outcome<void>();

@@ -10,6 +10,7 @@
 #include "backup/take_over.h"
 #include "backup/tiered.h"
 #include "base/result.h"
+#include "base/text.h"
 
 namespace moldau::backup {
 namespace {
@@ -115,7 +116,7 @@ rt::Task<Outcome<void>> restore_cluster(Job* job, BackupWriter* writer) {
   if (!job->stopped()) co_await back_up_restored(job, writer);
   if (job->stopped()) co_return Outcome<void>();
   job->audit("ended the restore of cluster " + request.from + ", with " +
-             std::to_string(topics.size()) + " topic(s)");
+             base::counted(topics.size(), "topic"));
   co_return Outcome<void>();
 }
 

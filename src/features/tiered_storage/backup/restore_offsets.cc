@@ -14,6 +14,7 @@
 #include "backup/reports.h"
 #include "backup/restore.h"
 #include "backup/tiered.h"
+#include "base/text.h"
 #include "coord/group_partition.h"
 #include "metadata/reserved_topics.h"
 #include "replication/topic_lookup.h"
@@ -57,8 +58,8 @@ GroupOffsets offsets_in(const std::vector<Filling>& fillings) {
 void add_to_lists(std::vector<std::string>& lists, const base::TopicPartition& id,
                   std::string_view text) {
   if (lists.empty() || lists.back().size() >= kListedBytesMax) lists.emplace_back();
-  lists.back() += fmt::format("{}{}-{} {}", lists.back().empty() ? "" : ", ", id.topic.view(),
-                              id.partition.value(), text);
+  base::append_listed(lists.back(),
+                      fmt::format("{}-{} {}", id.topic.view(), id.partition.value(), text));
 }
 
 using Starts = std::map<base::TopicPartition, base::Offset>;
@@ -155,8 +156,8 @@ bool fit_to_topics(Job& job, wire::TierGroups::Group& group, const RestoredTopic
   });
   if (lowered > 0) {
     job.remark(word::kChanged, "group " + group.group_id.value(),
-               "it had read beyond the restored end of " + std::to_string(lowered) +
-                   " partition(s), and goes on at that end");
+               "it had read beyond the restored end of " + base::counted(lowered, "partition") +
+                   ", and goes on at that end");
   }
   return !group.topics.empty();
 }

@@ -62,8 +62,7 @@ void note_ids(TopicPlan& plan, const OldTopic& old, std::string_view key,
     ids.push_back(std::move(id));
   }
   ids.resize(std::min(ids.size(), kRestoredIdsMax));
-  std::string list;
-  for (const std::string& id : ids) list += (list.empty() ? "" : ",") + id;
+  const std::string list = config::join_list(ids);
   if (!list.empty()) plan.settings[std::string(key)] = list;
 }
 

@@ -8,6 +8,7 @@
 
 #include "backup/backup_file.h"
 #include "base/number_text.h"
+#include "base/text.h"
 #include "config/link_settings.h"
 #include "config/residency.h"
 
@@ -147,7 +148,7 @@ void compare_logins(const RuleSides& sides, const std::vector<Grants>& ways, Ste
 bool binds_more(const config::Residency& rule, std::string_view there, std::string_view here) {
   const std::string both = fmt::format("{};{}", there, here);
   return std::ranges::any_of(config::fields_of(both, ';'), [&](std::string_view binding) {
-    const std::string_view principal = config::trim(binding.substr(0, binding.rfind('=')));
+    const std::string_view principal = base::trim(binding.substr(0, binding.rfind('=')));
     const std::string_view was = config::bound_region(here, principal);
     const std::string_view now = config::bound_region(there, principal);
     return was != now && !rule.allows(now) && (was.empty() || rule.allows(was));

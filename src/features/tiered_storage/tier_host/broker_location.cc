@@ -7,6 +7,7 @@
 #include <fmt/core.h>
 
 #include "base/crc32c.h"
+#include "base/text.h"
 #include "config/link_settings.h"
 #include "rt/disk.h"
 #include "rt/file_identity.h"
@@ -61,7 +62,7 @@ rt::Task<> BrokerLocation::load() {
   if (fields.size() < 3 || fields[0] != "1") co_return;
   std::set<std::string> before(fields.begin() + 3, fields.end());
   const bool held = before.erase("held\n") > 0;
-  if (before.empty()) before.emplace(config::trim(fields[2]));
+  if (before.empty()) before.emplace(base::trim(fields[2]));
   if (fields[1] == files) {
     // A copy may share one address, such as localhost, but has another in place of the rest.
     const bool stays = fields[2] == place || std::ranges::includes(listeners, before) ||

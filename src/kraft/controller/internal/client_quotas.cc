@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "base/text.h"
 #include "controller/internal/decisions.h"
 
 namespace moldau::controller {
@@ -24,7 +25,7 @@ ApiError invalid_quota(std::string message) {
 std::string to_text(const QuotaEntity& entity) {
   std::string text;
   for (const auto& [type, name] : entity) {
-    text += (text.empty() ? "" : ", ") + type + "=" + name.value_or("null");
+    base::append_listed(text, type + "=" + name.value_or("null"));
   }
   return "ClientQuotaEntity(entries={" + text + "})";
 }

@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/text.h"
+
 namespace moldau::controller {
 namespace {
 
@@ -42,7 +44,7 @@ ApiError narrow_fork_isr(const View& view, const Context& context, const ForkEvi
     if (metadata::can_commit(metadata::spread_of(assignment.isr, racks), needed)) continue;
     const std::string shortage = metadata::rack_shortage(assignment.isr, racks, needed);
     std::string message = "Partition " + std::to_string(index) + " of the fork would have " +
-                          std::to_string(assignment.isr.size()) + " in-sync replica(s)";
+                          base::counted(assignment.isr.size(), "in-sync replica");
     message += shortage.empty() ? ", and needs " + std::to_string(needed.replicas) +
                                       " by its min.insync.replicas."
                                 : " " + shortage + ".";

@@ -57,7 +57,7 @@ TEST_F(ForkIsrTest, AnExpiredReceiptDoesNotCount) {
 TEST_F(ForkIsrTest, AForkDoesNotBeginBelowItsMinimum) {
   ticket_.lacking.emplace_back(PartitionIndex(0), BrokerId(2));
   kill(3);
-  EXPECT_TRUE(make_fork().contains("would have 1 in-sync replica(s), and needs 2"));
+  EXPECT_TRUE(make_fork().contains("would have 1 in-sync replica, and needs 2"));
   EXPECT_EQ(make_fork("1"), "leader 1 isr 1 elr ");
 }
 

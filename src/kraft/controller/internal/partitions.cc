@@ -2,6 +2,7 @@
 #include <set>
 #include <utility>
 
+#include "base/text.h"
 #include "config/topic_config.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/placement.h"
@@ -174,8 +175,9 @@ std::expected<std::vector<Assignment>, ApiError> place(const View& view, std::in
   }
   if (rule.restricts() && std::cmp_less(brokers.size(), replication_factor)) {
     return refuse(ErrorCode::kInvalidReplicationFactor,
-                  "Only " + std::to_string(brokers.size()) + " broker(s) are in the regions of " +
-                      std::string(config::kResidencyKey) + "=" + rule.list() +
+                  "Only " + base::counted(brokers.size(), "broker is", "brokers are") +
+                      " in the regions of " + std::string(config::kResidencyKey) + "=" +
+                      rule.list() +
                       "; a broker's region stands before the slash in its broker.rack.");
   }
   const metadata::Minimum minimum = metadata::minimum_with(view.image(), settings, 1);

@@ -3,6 +3,7 @@
 #include <set>
 #include <utility>
 
+#include "base/text.h"
 #include "config/describe.h"
 #include "config/own_topics.h"
 #include "config/replication_floor.h"
@@ -87,7 +88,7 @@ std::expected<config::Values, ApiError> new_configs(const config::Layers& layers
     if (config.value) {
       values[config.name] = *config.value;
     } else {
-      nulls += (nulls.empty() ? "" : ",") + config.name;
+      base::append_listed(nulls, config.name, ",");
     }
   }
   if (!nulls.empty()) {

@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "base/planted.h"
+#include "base/text.h"
 #include "raft/raft.h"
 
 namespace moldau::raft {
@@ -125,7 +126,7 @@ std::optional<std::string> Raft::why_votes_do_not_count(base::Instant now) const
     const auto told = testimonies_.find(id);
     if (id == options_.self.id ? witnessed_.restored
                                : told != testimonies_.end() && told->second.witnessed.restored) {
-      restored += (restored.empty() ? "" : ", ") + std::to_string(id.value());
+      base::append_listed(restored, std::to_string(id.value()));
     }
   }
   if (!restored.empty()) {

@@ -24,7 +24,6 @@ struct Turn {
 using Body = Result<std::string>;
 
 // --- call.cc
-[[nodiscard]] std::string in_capitals(std::string_view text);
 [[nodiscard]] std::string_view without_default_context(std::string_view subject);
 
 // --- options.cc

@@ -5,6 +5,7 @@
 
 #include <fmt/core.h>
 
+#include "base/text.h"
 #include "registry/internal/calls.h"
 
 namespace moldau::registry {
@@ -42,7 +43,7 @@ bool is_among(std::span<const std::string_view> words, std::string_view word) {
 
 // The rest of a sentence about the option; empty if it is fine.
 std::string_view fault_of_option(const Call& call, std::string_view name, std::string_view value) {
-  const std::string word = in_capitals(value);
+  const std::string word = base::upper(value);
   // No value of `verbose` changes the verdict.
   if (is_among(kUnsetValues, word) || name == "verbose") return {};
   // Call::flag() would take 1 or yes for false.
@@ -75,11 +76,11 @@ std::string Call::ignored_option() const {
       return name;
     }
     if (name == "format" && !is_among(kFormatValues, value) &&
-        !is_among(kUnsetValues, in_capitals(value))) {
+        !is_among(kUnsetValues, base::upper(value))) {
       return "format=" + value;
     }
-    if (name == "verbose" && !flag(name) && !is_among(kFalseValues, in_capitals(value)) &&
-        !is_among(kUnsetValues, in_capitals(value))) {
+    if (name == "verbose" && !flag(name) && !is_among(kFalseValues, base::upper(value)) &&
+        !is_among(kUnsetValues, base::upper(value))) {
       return "verbose=" + value;
     }
   }

@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "registry/internal/calls.h"
 #include "serde/numbering.h"
 #include "serde/resolving.h"
@@ -340,16 +341,15 @@ serde::SchemaPtr latest_schema(Turn& turn) {
 std::string warning_about(const serde::Schema& schema) {
   std::vector<serde::Error> flaws = schema.unchecked();
   flaws.resize(std::min(flaws.size(), kReasonsMax));
-  std::string text;
-  for (const serde::Error& flaw : flaws) text += (text.empty() ? "" : " ") + flaw.text();
+  const std::string text = base::join(flaws, " ", &serde::Error::text);
   if (text.empty() || schema.format() != serde::Format::kJson) return text;
   return text + " A topic with the schema rule full refuses the records that depend on that.";
 }
 
 void add_tolerated(std::string& warning, const std::vector<std::string>& tolerated) {
   if (tolerated.empty()) return;
-  if (!warning.empty()) warning += ' ';
-  warning += "This change passes only because the option strict=true is not set.";
+  base::append_listed(warning, "This change passes only because the option strict=true is not set.",
+                      " ");
   for (const std::string& one : tolerated) warning += " " + one;
 }
 

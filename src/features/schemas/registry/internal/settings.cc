@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "registry/internal/calls.h"
 
 namespace moldau::registry {
@@ -78,7 +79,7 @@ Result<json::object> config_fields(const json::object& body) {
   json::object fields;
   const char* level_name = field(body, "compatibility") ? "compatibility" : "compatibilityLevel";
   if (field(body, level_name) != nullptr) {
-    const std::string level = in_capitals(text_at(body, level_name).value_or(""));
+    const std::string level = base::upper(text_at(body, level_name).value_or(""));
     if (std::ranges::find(kLevels, level) == kLevels.end()) {
       return refuse(Code::kInvalidLevel,
                     "The compatibility level is none of NONE, BACKWARD, FORWARD, FULL, "
@@ -162,7 +163,7 @@ Body set_config(Turn& turn) {
   std::string told;
   for (const auto& entry : fields) {
     config[entry.key()] = entry.value();
-    told += fmt::format("{}{}", told.empty() ? "" : ", ", view_of(entry.key()));
+    base::append_listed(told, view_of(entry.key()));
     // Rules may have secrets among their parameters.
     if (entry.value().is_primitive()) told += "=" + json::serialize(entry.value());
   }
@@ -203,7 +204,7 @@ Body read_mode(Turn& turn) {
 
 Body set_mode(Turn& turn) {
   const json::object body = TRY(body_of(turn));
-  const std::string mode = in_capitals(text_at(body, "mode").value_or(""));
+  const std::string mode = base::upper(text_at(body, "mode").value_or(""));
   if (std::ranges::find(kModes, mode) == kModes.end()) {
     return refuse(Code::kInvalidMode,
                   "The mode is none of READWRITE, READONLY, READONLY_OVERRIDE and IMPORT.");
