@@ -347,12 +347,6 @@ rt::Task<int> explain_acl(client::Cluster* cluster, const AclOptions* options) {
   co_return allowed ? kExitDone : kExitFailed;
 }
 
-template <rt::Task<int> (*kTask)(client::Cluster*, const AclOptions*)>
-[[clang::coro_wrapper]] rt::Task<int> acl_task(client::Cluster& cluster,
-                                               const AclOptions& options) {
-  return kTask(&cluster, &options);
-}
-
 void add_acl_words(CLI::App& command, AclOptions& options, const std::string& any) {
   survey::AclWords& words = options.words;
   command.add_option("principal", words.principal, "alice or User:alice; '*' is everybody" + any)
@@ -379,7 +373,7 @@ void add_acl_changes(CLI::App& acl, Action& action) {
   auto allowed = std::make_shared<AclOptions>();
   allowed->permission = AclPermission::kAllow;
   CLI::App* command =
-      add_client_command(acl, "allow", "Add ACLs that allow", allowed, &acl_task<add_acls>, action);
+      add_client_command(acl, "allow", "Add ACLs that allow", allowed, &add_acls, action);
   add_acl_words(*command, *allowed, "");
   command->footer(
       "Examples:\n"
@@ -389,13 +383,13 @@ void add_acl_changes(CLI::App& acl, Action& action) {
   auto denied = std::make_shared<AclOptions>();
   denied->permission = AclPermission::kDeny;
   command = add_client_command(acl, "deny", "Add ACLs that deny; they win over those that allow",
-                               denied, &acl_task<add_acls>, action);
+                               denied, &add_acls, action);
   add_acl_words(*command, *denied, "");
   command->footer("Example:\n  moldau acl deny '*' all topic:orders-eu --host 10.0.0.7");
 
   auto gone = std::make_shared<AclOptions>();
   command = add_client_command(acl, "remove", "Remove the ACLs that match exactly", gone,
-                               &acl_task<remove_acls>, action);
+                               &remove_acls, action);
   add_acl_words(*command, *gone, "; or any");
   AclOptions* options = gone.get();
   CLI::Option* allowing = command->add_flag_callback(
@@ -424,8 +418,7 @@ void add_acl(CLI::App& app, Action& action) {
       "  moldau acl explain alice read topic:orders");
 
   auto listed = std::make_shared<AclOptions>();
-  CLI::App* command =
-      add_client_command(*acl, "list", "Show ACLs", listed, &acl_task<list_acls>, action);
+  CLI::App* command = add_client_command(*acl, "list", "Show ACLs", listed, &list_acls, action);
   command->add_option("resource", listed->resource,
                       "Only ACLs that apply to this resource: topic:orders");
   command->add_option("--principal", listed->words.principal,
@@ -438,7 +431,7 @@ void add_acl(CLI::App& app, Action& action) {
   auto asked = std::make_shared<AclOptions>();
   command = add_client_command(
       *acl, "explain", "Show the ACL that allows or denies an operation; exit code 1 if denied",
-      asked, &acl_task<explain_acl>, action);
+      asked, &explain_acl, action);
   command->add_option("principal", asked->words.principal, "alice or User:alice")->required();
   command->add_option("operation", asked->words.operations, "read, write, describe, ...")
       ->required();

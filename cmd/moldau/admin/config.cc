@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "base/secret.h"
+#include "base/text.h"
 #include "cmd/moldau/admin/rack_warnings.h"
 #include "cmd/moldau/check/schema_findings.h"
 #include "cmd/moldau/common/output.h"
@@ -80,9 +81,7 @@ bool names_no_listener(const Settings& broker, const std::string& key) {
     known += "," + setting->value.value_or("");
   }
   return std::ranges::none_of(config::split_list(known), [&](std::string_view entry) {
-    const auto lower = [](unsigned char c) { return std::tolower(c); };
-    return std::ranges::equal(entry.substr(0, entry.find_first_of(" :")), split->listener, {},
-                              lower, lower);
+    return base::same_in_any_case(entry.substr(0, entry.find_first_of(" :")), split->listener);
   });
 }
 

@@ -8,6 +8,7 @@
 
 #include <fmt/core.h>
 
+#include "base/text.h"
 #include "client/settings_admin.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
@@ -120,13 +121,7 @@ std::optional<std::string> quota_key(std::string_view text) {
   return found;
 }
 
-std::string quota_keys_text() {
-  std::string text;
-  for (const QuotaKey& key : kQuotaKeys) {
-    text += (text.empty() ? "" : ", ") + std::string(key.name);
-  }
-  return text;
-}
+std::string quota_keys_text() { return base::join(kQuotaKeys, ", ", &QuotaKey::name); }
 
 std::expected<QuotaOperation, std::string> parse_quota(const std::string& item, bool remove) {
   const std::size_t equals = remove ? item.size() : item.find('=');

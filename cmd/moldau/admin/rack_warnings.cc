@@ -4,6 +4,7 @@
 
 #include <fmt/core.h>
 
+#include "base/text.h"
 #include "cmd/moldau/common/output.h"
 #include "config/rack_settings.h"
 #include "metadata/rack_rules.h"
@@ -52,8 +53,8 @@ void warn_of_short_isrs(const survey::ClusterFacts& facts, const survey::MinIsrs
   print_error(fmt::format(
       "warning: with {}={}, acks=all fails for {} ({}) until more replicas are in sync; keep a "
       "lower value until `moldau cluster` says healthy",
-      change.name, printable(change.value.value_or("")),
-      survey::counted(stopped.size(), "topic", "topics"), survey::some_of(stopped)));
+      change.name, printable(change.value.value_or("")), base::counted(stopped.size(), "topic"),
+      survey::some_of(stopped)));
 }
 
 }  // namespace

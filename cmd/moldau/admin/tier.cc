@@ -8,6 +8,7 @@
 
 #include <fmt/core.h>
 
+#include "base/text.h"
 #include "client/tier_admin.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
@@ -162,8 +163,9 @@ void print_tier_status(const TierResult& result, const TierOptions& options) {
     options.partitions ? print_tier_partitions(result) : print_tier_topics(result);
   }
   for (const auto& backup : result.backups) {
-    std::cout << "The backup of the metadata and of " << backup.groups << " group(s) is from "
-              << iso_time(backup.time) << ", " << tier_age(backup.age_ms) << " ago.\n";
+    std::cout << "The backup of the metadata and of " << base::counted(backup.groups, "group")
+              << " is from " << iso_time(backup.time) << ", " << tier_age(backup.age_ms)
+              << " ago.\n";
     print_tier_cut(backup);
   }
 }
@@ -181,13 +183,15 @@ void print_tier_restore(const TierResult& result, const TierOptions& options) {
                tier_bytes(one.stored_bytes)});
   }
   if (!result.partitions.empty()) table.print();
-  const auto count = [&result](std::string_view name) { return tier_count(result, name); };
-  std::cout << fmt::format("Restored {} topic(s) and the offsets of {} group(s)", count("topics"),
-                           count("groups"));
+  const auto count = [&result](std::string_view name, std::string_view one) {
+    return base::counted(tier_count(result, name), one);
+  };
+  std::cout << fmt::format("Restored {} and the offsets of {}", count("topics", "topic"),
+                           count("groups", "group"));
   if (options.topics.empty()) {
-    std::cout << fmt::format(", {} setting(s), {} user(s), {} ACL(s), {} quota(s) and {} link(s)",
-                             count("settings"), count("users"), count("acls"), count("quotas"),
-                             count("links"));
+    std::cout << fmt::format(", {}, {}, {}, {} and {}", count("settings", "setting"),
+                             count("users", "user"), count("acls", "ACL"), count("quotas", "quota"),
+                             count("links", "link"));
   }
   std::cout << ".\n";
 }
@@ -232,8 +236,9 @@ void print_tier(const TierResult& result, const TierOptions& options) {
   } else if (options.command == TierCommand::kRestore) {
     print_tier_restore(result, options);
   } else if (options.command == TierCommand::kCheck) {
-    std::cout << fmt::format("Checked {} partition(s) with {} segment(s) and {}; read {}.\n",
-                             tier_count(result, "partitions"), tier_count(result, "segments"),
+    std::cout << fmt::format("Checked {} with {} and {}; read {}.\n",
+                             base::counted(tier_count(result, "partitions"), "partition"),
+                             base::counted(tier_count(result, "segments"), "segment"),
                              tier_bytes(tier_count(result, "bytes")),
                              tier_bytes(tier_count(result, "read_bytes")));
   } else {
@@ -297,12 +302,7 @@ rt::Task<int> run_tier(client::Cluster* cluster, const TierOptions* options,
 
 CLI::App* add_tier_command(CLI::App& tier, const char* name, const char* help,
                            const std::shared_ptr<TierOptions>& options, Action& action) {
-  CLI::App* command = tier.add_subcommand(name, help);
-  options->client.add_to(*command);
-  command->callback([options, &action] {
-    action = [options] { return with_cluster(options->client, options.get(), &run_tier); };
-  });
-  return command;
+  return add_client_command(tier, name, help, options, &run_tier, action);
 }
 
 std::shared_ptr<TierOptions> tier_options(TierCommand command) {

@@ -9,6 +9,7 @@
 #include <set>
 
 #include "base/hex_text.h"
+#include "base/text.h"
 #include "client/admin.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
@@ -94,10 +95,7 @@ json::object receipt_document(const eraser::Receipt& receipt, const EraseOptions
 void print_erased_keys(const std::vector<eraser::Key>& keys) {
   Table table({"KEY", ">VALUES FOUND", "PARTITIONS"});
   for (const eraser::Key& key : keys) {
-    std::string partitions;
-    for (const base::PartitionIndex index : key.partitions) {
-      partitions += (partitions.empty() ? "" : ",") + std::to_string(index.value());
-    }
+    std::string partitions = base::join(key.partitions, ",", &base::PartitionIndex::value);
     if (partitions.empty()) partitions = key.known ? "only a tombstone" : "no record";
     table.add({key.label, std::to_string(key.values), std::move(partitions)});
   }
@@ -114,8 +112,8 @@ void print_success(const std::vector<eraser::Key>& keys) {
                  "delete.retention.ms.\n";
   }
   if (unknown == 0) return;
-  std::cout << "Not found: " << unknown
-            << " key(s). No file or object has a value under exactly those bytes. A key that is "
+  std::cout << "Not found: " << base::counted(unknown, "key")
+            << ". No file or object has a value under exactly those bytes. A key that is "
                "encoded otherwise, as with a schema, keeps its values: give it with --hex.\n";
 }
 
@@ -168,7 +166,7 @@ rt::Task<int> erase_keys(client::Cluster* cluster, const EraseOptions* options) 
     due = loop->now() + kEraseProgressEvery;
     const erasure::Remaining& first = all.front();
     const bool named = first.broker != base::kNoBroker;
-    print_error("waiting for " + std::to_string(all.size()) + " place(s). " +
+    print_error("waiting for " + base::counted(all.size(), "place") + ". " +
                 (named ? "Broker " + std::to_string(first.broker.value()) + ": " : "") +
                 first.reason);
   };
@@ -188,18 +186,13 @@ rt::Task<int> erase_keys(client::Cluster* cluster, const EraseOptions* options) 
   co_return receipt->erased || !options->execute ? kExitDone : kExitFailed;
 }
 
-[[clang::coro_wrapper]] rt::Task<int> begin_erasure(client::Cluster& cluster,
-                                                    const EraseOptions& options) {
-  return erase_keys(&cluster, &options);
-}
-
 }  // namespace
 
 void add_topic_erase(CLI::App& topic, Action& action) {
   auto options = std::make_shared<EraseOptions>();
   CLI::App* command = add_client_command(
       topic, "erase", "Remove all values of some keys from a compacted topic (experimental)",
-      options, &begin_erasure, action);
+      options, &erase_keys, action);
   command->add_option("name", options->name, "Name of the topic")->required();
   command
       ->add_option("keys", options->keys,

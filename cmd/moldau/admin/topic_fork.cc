@@ -4,6 +4,7 @@
 #include <iostream>
 #include <memory>
 
+#include "base/text.h"
 #include "client/topic_fork.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
@@ -51,7 +52,7 @@ std::expected<client::ForkOptions, std::string> fork_options_of(const ForkComman
 
 std::string fork_note(const client::ForkedPartition& partition) {
   std::string note;
-  const auto add = [&note](const std::string& text) { note += (note.empty() ? "" : "; ") + text; };
+  const auto add = [&note](const std::string& text) { base::append_listed(note, text, "; "); };
   if (partition.compacted) add("compaction has passed that time");
   if (partition.start > base::Offset(0) && partition.start == partition.end) {
     add("the records of that time were deleted");

@@ -228,17 +228,11 @@ rt::Task<int> lock_topic(client::Cluster* cluster, const ProtectOptions* options
   co_return kExitDone;
 }
 
-template <auto kCommand>
-[[clang::coro_wrapper]] rt::Task<int> with_pointers(client::Cluster& cluster,
-                                                    const ProtectOptions& options) {
-  return kCommand(&cluster, &options);
-}
-
 void add_topic_hold(CLI::App& topic, Action& action) {
   auto options = std::make_shared<ProtectOptions>();
   CLI::App* command = add_client_command(
       topic, "hold", "Keep all records of a topic until a release (experimental)", options,
-      &with_pointers<&hold_topic>, action);
+      &hold_topic, action);
   command->add_option("topic", options->topic, "Name of the topic")->required();
   command->add_option("name", options->hold, "Name of the hold, such as that of a case")
       ->required();
@@ -254,7 +248,7 @@ void add_topic_lock(CLI::App& topic, Action& action) {
   auto options = std::make_shared<ProtectOptions>();
   CLI::App* command = add_client_command(
       topic, "lock", "Keep each record for a time that nobody can shorten (experimental)", options,
-      &with_pointers<&lock_topic>, action);
+      &lock_topic, action);
   command->add_option("topic", options->topic, "Name of the topic")->required();
   CLI::Option* minimum =
       command->add_option("--for", options->minimum, "How long each record stays, such as 1825d");

@@ -110,18 +110,13 @@ rt::Task<int> bench_txns(client::Cluster* cluster, const TxnBenchOptions* option
   co_return kExitDone;
 }
 
-[[clang::coro_wrapper]] rt::Task<int> bench_txns_task(client::Cluster& cluster,
-                                                      const TxnBenchOptions& options) {
-  return bench_txns(&cluster, &options);
-}
-
 }  // namespace
 
 void add_bench_txn(CLI::App& bench, Action& action) {
   const auto options = std::make_shared<TxnBenchOptions>();
   CLI::App* command = add_client_command(
       bench, "txn", "Commit transactions; latency from the first record to the commit", options,
-      &bench_txns_task, action);
+      &bench_txns, action);
   command
       ->add_option("--topic,-t", options->topic,
                    "Topic to write to, round-robin; it is not deleted afterwards")

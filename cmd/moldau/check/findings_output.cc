@@ -4,6 +4,7 @@
 #include <array>
 #include <iostream>
 
+#include "base/text.h"
 #include "cmd/moldau/common/text_escape.h"
 
 namespace moldau::cmd {
@@ -48,9 +49,8 @@ void print_findings(const survey::Findings& findings, bool brief) {
     ++counts[static_cast<std::size_t>(finding.gravity)];
     if (!brief || finding.gravity != survey::Gravity::kNote) print_finding(finding);
   }
-  std::cout << survey::counted(counts[0], "danger", "dangers") << ", "
-            << survey::counted(counts[1], "warning", "warnings") << ", "
-            << survey::counted(counts[2], "note", "notes") << "\n";
+  std::cout << base::counted(counts[0], "danger") << ", " << base::counted(counts[1], "warning")
+            << ", " << base::counted(counts[2], "note") << "\n";
 }
 
 bool only_notes(const survey::Findings& findings) {

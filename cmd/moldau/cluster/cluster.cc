@@ -4,6 +4,7 @@
 
 #include <fmt/core.h>
 
+#include "base/text.h"
 #include "cmd/moldau/cluster/feature_upgrade.h"
 #include "cmd/moldau/cluster/node_loss_output.h"
 #include "cmd/moldau/common/client_options.h"
@@ -74,8 +75,7 @@ std::string outage_text(const survey::ClusterFacts& facts) {
   const survey::PartitionCounts counts = facts.partitions();
   std::string text;
   const auto tell = [&](std::size_t count, const char* one, const char* many) {
-    if (count == 0) return;
-    text += (text.empty() ? "" : ", ") + std::to_string(count) + (count == 1 ? one : many);
+    if (count > 0) base::append_listed(text, std::to_string(count) + (count == 1 ? one : many));
   };
   tell(counts.leaderless, " partition has no leader", " partitions have no leader");
   tell(counts.short_of_replicas, " partition is under-replicated",
@@ -140,8 +140,8 @@ void print_overview(const survey::ClusterFacts& facts) {
     if (feature.name != "metadata.version") continue;
     std::cout << ", metadata.version " << survey::level_text(feature.name, feature.finalized);
   }
-  std::cout << ", " << survey::counted(facts.topics.size(), "topic", "topics") << ", "
-            << survey::counted(facts.partitions().partitions, "partition", "partitions") << "\n";
+  std::cout << ", " << base::counted(facts.topics.size(), "topic") << ", "
+            << base::counted(facts.partitions().partitions, "partition") << "\n";
   Table table({">ID", "ADDRESS", "RACK", "STATE", ">REPLICAS", ">LEADS", ">DATA", ">DISK FREE"});
   for (const survey::BrokerFacts& broker : facts.brokers) {
     const BrokerLoad load = load_of(broker.id, facts.topics);
@@ -217,7 +217,7 @@ rt::Task<int> show_overview(client::Cluster& cluster, const ClusterCommand& opti
     print_overview(*facts);
     if (!balancing.empty()) std::cout << "balancing: " << balancing << "\n";
     if (const std::size_t copying = facts->partitions().copying; copying > 0) {
-      std::cout << survey::counted(copying, "partition is", "partitions are")
+      std::cout << base::counted(copying, "partition is", "partitions are")
                 << " moving; `moldau cluster moves` shows how much is left\n";
     }
     print_health(outage, findings);

@@ -161,11 +161,6 @@ rt::Task<int> change_features(client::Cluster* cluster, const FeatureUpgradeOpti
   co_return kExitDone;
 }
 
-[[clang::coro_wrapper]] rt::Task<int> change_features_task(client::Cluster& cluster,
-                                                           const FeatureUpgradeOptions& options) {
-  return change_features(&cluster, &options);
-}
-
 CLI::Option* add_level_options(CLI::App& command, FeatureUpgradeOptions& options) {
   command.add_flag("--dry-run", options.dry_run, "Validate the change without making it");
   return command.add_option("levels", options.levels, "Features and their new levels")
@@ -178,7 +173,7 @@ void add_feature_upgrade(CLI::App& features, Action& action) {
   const auto up = std::make_shared<FeatureUpgradeOptions>();
   CLI::App* upgrade = add_client_command(
       features, "upgrade", "Raise feature levels; earlier versions may not start afterwards", up,
-      &change_features_task, action);
+      &change_features, action);
   CLI::Option* levels = add_level_options(*upgrade, *up);
   upgrade
       ->add_option("--release-version", up->release,
@@ -194,7 +189,7 @@ void add_feature_upgrade(CLI::App& features, Action& action) {
   down->downgrade = true;
   CLI::App* downgrade = add_client_command(features, "downgrade",
                                            "Lower feature levels, or list what that would delete",
-                                           down, &change_features_task, action);
+                                           down, &change_features, action);
   add_level_options(*downgrade, *down)->required();
   downgrade->add_flag("--unsafe", down->unsafe, "Delete what the lower level cannot hold");
   downgrade->footer("Example:\n  moldau cluster features downgrade moldau.version=0");

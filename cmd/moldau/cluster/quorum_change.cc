@@ -204,36 +204,30 @@ rt::Task<int> upgrade_quorum(client::Cluster* cluster, const VoterOptions* optio
       {{"kraft_version", 1}});
 }
 
-template <rt::Task<int> (*kTask)(client::Cluster*, const VoterOptions*)>
-[[clang::coro_wrapper]] rt::Task<int> voter_task(client::Cluster& cluster,
-                                                 const VoterOptions& options) {
-  return kTask(&cluster, &options);
-}
-
 }  // namespace
 
 void add_quorum_changes(CLI::App& quorum, Action& action) {
   const auto options = std::make_shared<VoterOptions>();
   CLI::App* add = add_client_command(quorum, "add", "Add a running controller to the voters",
-                                     options, &voter_task<&add_voter>, action);
+                                     options, &add_voter, action);
   add->add_option("node", options->node, "Its node id")->required();
   add->add_option("--address", options->address,
                   "host:port of its controller listener (default: what it has registered)");
   add->footer("Example:\n  moldau quorum add 2");
 
   CLI::App* remove = add_client_command(quorum, "remove", "Take a node out of the voters", options,
-                                        &voter_task<&remove_voter>, action);
+                                        &remove_voter, action);
   remove->add_option("node", options->node, "Its node id")->required();
   remove->footer("Example:\n  moldau quorum remove 3");
 
   CLI::App* unregister = add_client_command(
       quorum, "unregister", "Forget a controller that has left the voters and is stopped", options,
-      &voter_task<&unregister_controller>, action);
+      &unregister_controller, action);
   unregister->add_option("node", options->node, "Its node id")->required();
   unregister->footer("Example:\n  moldau quorum unregister 3");
 
   add_client_command(quorum, "upgrade", "Raise kraft.version to 1, so that the voters can change",
-                     options, &voter_task<&upgrade_quorum>, action)
+                     options, &upgrade_quorum, action)
       ->footer("Example:\n  moldau quorum upgrade");
 }
 

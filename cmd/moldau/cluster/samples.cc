@@ -5,6 +5,8 @@
 #include <cstdlib>
 #include <utility>
 
+#include "base/text.h"
+
 namespace moldau::cmd {
 namespace {
 
@@ -50,7 +52,7 @@ double take_bound(std::string& labels) {
     if (part.starts_with("le=\"")) {
       bound = std::strtod(std::string(part.substr(4)).c_str(), nullptr);
     } else {
-      rest += (rest.empty() ? "" : ",") + std::string(part);
+      base::append_listed(rest, part, ",");
     }
   }
   labels = std::move(rest);

@@ -62,57 +62,43 @@ class ClientRun {
 [[nodiscard]] int with_cluster(const ClientOptions& options, ClientRun& command);
 
 template <class Options>
-[[nodiscard]] int with_cluster(const Options& options,
-                               rt::Task<int> (*task)(client::Cluster&, const Options&)) {
-  struct Run : ClientRun {
-    rt::Task<int> run(client::Cluster& cluster) override {
-      co_return co_await task(cluster, *options);
-    }
-    const Options* options = nullptr;
-    rt::Task<int> (*task)(client::Cluster&, const Options&) = nullptr;
-  } command;
-  command.options = &options;
-  command.task = task;
-  return with_cluster(options.client, command);
-}
-
-// The same for a task that looks at `interrupted` and then ends well.
-template <class Options>
-[[nodiscard]] int with_cluster(const Options& options,
-                               rt::Task<int> (*task)(client::Cluster&, const Options&,
-                                                     rt::StopToken interrupted)) {
-  struct Run : ClientRun {
-    rt::Task<int> run(client::Cluster& cluster) override {
-      co_return co_await task(cluster, *options, rt::StopToken(source));
-    }
-    rt::StopSource* interruption() override { return &source; }
-    const Options* options = nullptr;
-    rt::Task<int> (*task)(client::Cluster&, const Options&, rt::StopToken) = nullptr;
-    rt::StopSource source;
-  } command;
-  command.options = &options;
-  command.task = task;
-  return with_cluster(options.client, command);
-}
-
-// The same with pointers, which a coroutine may keep.
+using ClientTask = rt::Task<int> (*)(client::Cluster&, const Options&);
 template <class Options>
 using InterruptibleTask = rt::Task<int> (*)(client::Cluster*, const Options*, rt::StopToken);
-template <class Options>
+
+// A task takes the cluster and the options, both as pointers, which a coroutine may keep, or both
+// as references. A task that has to finish something when the user stops it also takes a stop
+// token.
+template <class Options, class... Parameters>
 [[nodiscard]] int with_cluster(const ClientOptions& client, const Options* options,
-                               std::type_identity_t<InterruptibleTask<Options>> task) {
+                               rt::Task<int> (*task)(Parameters...)) {
   struct Run : ClientRun {
     rt::Task<int> run(client::Cluster& cluster) override {
-      co_return co_await task(&cluster, options, rt::StopToken(source));
+      if constexpr (std::is_same_v<decltype(task), ClientTask<Options>>) {
+        co_return co_await task(cluster, *options);
+      } else if constexpr (std::is_same_v<decltype(task), InterruptibleTask<Options>>) {
+        co_return co_await task(&cluster, options, rt::StopToken(source));
+      } else if constexpr (sizeof...(Parameters) == 3) {
+        co_return co_await task(cluster, *options, rt::StopToken(source));
+      } else {
+        co_return co_await task(&cluster, options);
+      }
     }
-    rt::StopSource* interruption() override { return &source; }
+    rt::StopSource* interruption() override {
+      return sizeof...(Parameters) == 3 ? &source : nullptr;
+    }
     const Options* options = nullptr;
-    InterruptibleTask<Options> task = nullptr;
+    rt::Task<int> (*task)(Parameters...) = nullptr;
     rt::StopSource source;
   } command;
   command.options = options;
   command.task = task;
   return with_cluster(client, command);
+}
+
+template <class Options, class... Parameters>
+[[nodiscard]] int with_cluster(const Options& options, rt::Task<int> (*task)(Parameters...)) {
+  return with_cluster(options.client, &options, task);
 }
 
 // Prints the failure, unless it only says that the user stopped us; yields the exit code.
@@ -122,15 +108,12 @@ int failed(const client::ClientError& error);
 // terminal an answer covers the one before; elsewhere they follow each other.
 int watch(const ClientOptions& options, ClientRun& command);
 
-template <class Options>
-using ClientTask = rt::Task<int> (*)(client::Cluster&, const Options&);
-
 // A subcommand that runs a task with a cluster, unless one of its own subcommands does. Its options
 // come after.
-template <class Options>
+template <class Options, class... Parameters>
 CLI::App* add_client_command(CLI::App& parent, const char* name, const char* help,
-                             const std::shared_ptr<Options>& options, ClientTask<Options> task,
-                             Action& action) {
+                             const std::shared_ptr<Options>& options,
+                             rt::Task<int> (*task)(Parameters...), Action& action) {
   CLI::App* command = parent.add_subcommand(name, help);
   options->client.add_to(*command);
   command->callback([command, options, task, &action] {

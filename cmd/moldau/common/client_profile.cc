@@ -1,6 +1,7 @@
 // What a profile gives to the options that all client commands share.
 #include <cstdlib>
 
+#include "base/text.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/profiles.h"
 #include "config/value.h"
@@ -73,7 +74,7 @@ void ClientOptions::use_settings(const std::string& source, const config::Proper
   const auto value_of = [&](std::string_view key) -> std::optional<std::string> {
     const auto value = settings.get(key);
     if (!value) return std::nullopt;
-    return std::string(config::trim(*value));
+    return std::string(base::trim(*value));
   };
   // A file that names no brokers comes before the profile that does.
   if (!security_settings_.contains("security.protocol")) security_settings_ = settings;

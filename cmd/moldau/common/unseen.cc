@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "client/admin.h"
 #include "client/find_coordinator.h"
 #include "client/txn_admin.h"
@@ -83,8 +84,7 @@ rt::Task<ClientResult<void>> check_hidden_work(client::Cluster* cluster, HiddenW
   }
   if (count == 0) co_return {};
   co_return hidden_by_acls(wire::ErrorCode::kTopicAuthorizationFailed,
-                           survey::counted(count, "partition ", "partitions ") + work.state,
-                           "topic");
+                           base::counted(count, "partition ", "partitions ") + work.state, "topic");
 }
 
 rt::Task<ClientResult<void>> check_hidden_offsets(client::Cluster* cluster, base::GroupId group,

@@ -5,6 +5,7 @@
 #include <iostream>
 #include <memory>
 
+#include "base/text.h"
 #include "client/group_admin.h"
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/output.h"
@@ -105,9 +106,7 @@ void print_share_tables(const survey::GroupLag& lag, base::Timestamp now) {
 // Of a streams group.
 void print_task_table(const client::GroupDescription& group) {
   const auto listed = [](const std::vector<std::string>& tasks) {
-    std::string list;
-    for (const std::string& task : tasks) list += (list.empty() ? "" : ",") + task;
-    return tasks.empty() ? std::string(kNone) : list;
+    return tasks.empty() ? std::string(kNone) : base::join(tasks, ",");
   };
   Table members({"MEMBER", "CLIENT", "ACTIVE TASKS", "STANDBY TASKS"});
   for (const client::DescribedMember& member : group.members) {

@@ -10,6 +10,7 @@
 
 #include "base/number_text.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "base/text_file.h"
 
 namespace moldau::cmd {
@@ -58,11 +59,10 @@ CsvRow take_csv_row(std::string_view& text, std::optional<char> separator) {
   CsvRow fields;
   for (bool last = false; !last;) {
     const std::size_t quoted = separator ? csv_quoted_length(text, *separator) : 0;
-    std::string_view field = text.substr(0, text.find_first_of(ends, quoted));
+    const std::string_view field = text.substr(0, text.find_first_of(ends, quoted));
     last = field.size() == text.size() || text[field.size()] == '\n';
     text.remove_prefix(std::min(field.size() + 1, text.size()));
-    field.remove_prefix(std::min(field.find_first_not_of(kPadding), field.size()));
-    fields.push_back(field.substr(0, field.find_last_not_of(kPadding) + 1));
+    fields.push_back(base::trim(field, kPadding));
   }
   while (!separator && !fields.empty() && fields.back().empty()) fields.pop_back();
   return fields;
@@ -101,8 +101,7 @@ std::vector<std::size_t> columns_named(const CsvRow& header,
   for (std::size_t i = 0; i < header.size(); ++i) {
     std::string name;
     for (const char letter : header[i]) {
-      const auto byte = static_cast<unsigned char>(letter);
-      if (std::isalnum(byte) != 0) name += static_cast<char>(std::tolower(byte));
+      if (std::isalnum(static_cast<unsigned char>(letter)) != 0) name += base::lower(letter);
     }
     if (std::ranges::count(names, name) > 0) found.push_back(i);
   }
@@ -166,10 +165,10 @@ struct OffsetRows {
     if (std::ranges::all_of(row, [](std::string_view field) { return field.empty(); })) return {};
     // A field more or less would move another number into the offset's column.
     if (row.size() != columns.count) {
-      return std::unexpected(fmt::format(
-          "the row has {} field(s), not {}; write TOPIC,PARTITION,OFFSET with plain digits, or "
-          "begin the file with a header that names all columns",
-          row.size(), columns.count));
+      return std::unexpected(
+          fmt::format("the row has {}, not {}; write TOPIC,PARTITION,OFFSET with plain digits, or "
+                      "begin the file with a header that names all columns",
+                      base::counted(row.size(), "field"), columns.count));
     }
     return add(row);
   }

@@ -51,7 +51,7 @@ TEST(OffsetsFile, NamesTheCause) {
            {"t,0,1,x", "header"},
            {"topic,partition,offset,new offset\nt,0,1,2", "once"},
            {"topic,partition,end,lag\nt,0,1,2", "once"},
-           {"topic,partition,offset,note\nt,0,1,234,", "5 field(s), not 4"},
+           {"topic,partition,offset,note\nt,0,1,234,", "5 fields, not 4"},
            {"group,topic,partition,offset\ng,t,0,1\nh,t,1,1", "several groups"},
            {"day,topic,partition,offset\n1,t,0,1\n2,t,0,2", "another offset for t-0"}}) {
     EXPECT_TRUE(offsets_or_error(text).contains(cause)) << offsets_or_error(text);

@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "base/text.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/link/link.h"
@@ -88,17 +89,15 @@ void warn_of_remarks(const Claims& claims) {
 
 void print_unread(const std::vector<base::TopicName>& topics, const std::string& advice) {
   if (topics.empty()) return;
-  std::cout << topics.size() << " topic(s), such as " << topics.front().value()
-            << ", were not read to their ends in this cluster, so damage there is not known. "
-            << advice << "\n";
+  const bool is_one = topics.size() == 1;
+  std::cout << base::counted(topics.size(), "topic") << (is_one ? ", " : ", such as ")
+            << topics.front().value()
+            << (is_one ? ", was not read to its end" : ", were not read to their ends")
+            << " in this cluster, so damage there is not known. " << advice << "\n";
 }
 
 std::string some_topics(const std::vector<base::TopicName>& topics) {
-  std::string text;
-  for (std::size_t i = 0; i < std::min(topics.size(), kTopicsNamedMax); ++i)
-    text += (i == 0 ? "" : ", ") + topics[i].value();
-  if (topics.size() <= kTopicsNamedMax) return text;
-  return text + " and " + std::to_string(topics.size() - kTopicsNamedMax) + " more";
+  return base::join_some(topics, kTopicsNamedMax, &base::TopicName::view);
 }
 
 template <class Claims>
@@ -148,8 +147,8 @@ int promotion_goes_on(const LinkOptions& options, const std::string& trouble) {
 std::string fence_may_stand(const client::CancelClaims& claims) {
   const std::vector<base::TopicName>& topics = claims.unconfirmed;
   std::string text = "the source has not confirmed it, and may still refuse writes to " +
-                     std::to_string(topics.size()) +
-                     " topic(s). The link lifts the fence when it reaches the source. To lift it "
+                     base::counted(topics.size(), "topic") +
+                     ". The link lifts the fence when it reaches the source. To lift it "
                      "now, run at a source of Moldau: moldau link forget " +
                      claims.cluster_id;
   if (topics.size() > kFencedTopicsNamedMax) {
@@ -179,9 +178,11 @@ rt::Task<int> show_switchover_look(client::Cluster* cluster, const LinkOptions* 
     print_json(with_remarks(std::move(document), *look));
     co_return possible ? kExitDone : kExitFailed;
   }
-  std::cout << "A switchover of " << look->topics.size() << " topic(s) would "
+  std::cout << "A switchover of " << base::counted(look->topics.size(), "topic") << " would "
             << (possible ? "begin" : "be refused") << ". The lag is "
-            << (lag ? human_count(static_cast<std::uint64_t>(*lag)) + " record(s)" : "not known")
+            << (lag ? human_count(static_cast<std::uint64_t>(*lag)) + " " +
+                          base::plural(*lag, "record")
+                    : "not known")
             << ". Nothing has changed.\n";
   print_unread(look->topics_unread, "To read them, run: moldau link verify " + options->name);
   for (const client::TopicRemark& one : look->obstacles) {
@@ -208,7 +209,8 @@ rt::Task<int> cancel_running_switchover(client::Cluster* cluster, const LinkOpti
     print_json(boost::json::object{{"cancelled", claims->topics.size()},
                                    {"unconfirmed", names_document(claims->unconfirmed)}});
   } else {
-    std::cout << claims->topics.size() << " topic(s) are mirrors again"
+    std::cout << base::counted(claims->topics.size(), "topic is a mirror", "topics are mirrors")
+              << " again"
               << (claims->source_takes_writes() ? ", and the source takes writes again.\n" : ".\n");
   }
   if (!claims->unconfirmed.empty()) print_error(fence_may_stand(*claims));

@@ -3,6 +3,7 @@
 #include <iostream>
 #include <utility>
 
+#include "base/text.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/link/link.h"
@@ -141,8 +142,8 @@ std::string cut_text(const DescribedLink& link) {
            human_duration(base::Milliseconds64(link.cut_age_ms)) + " old.";
   }
   if (at_cut > 0 && at_cut < mirrors) {
-    text += " It can tear the transactions of " + std::to_string(mirrors - at_cut) +
-            " topic(s) that the cut lacks.";
+    text += " It can tear the transactions of " + base::counted(mirrors - at_cut, "topic") +
+            " that the cut lacks.";
   }
   return link.cut_problem.empty() ? text : text + " " + link.cut_problem;
 }

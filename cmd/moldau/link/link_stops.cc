@@ -5,6 +5,7 @@
 #include <iostream>
 #include <utility>
 
+#include "base/text.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "wire/link_stops.h"
@@ -58,7 +59,7 @@ rt::Task<int> end_link_stops(client::Cluster* cluster, const LinkOptions* option
     co_return kExitDone;
   }
   std::cout << (rejoins ? "rejoined the source of link " : "skipped the gaps of link ")
-            << escaped(options->name) << " in " << names->size() << " topic(s)\n";
+            << escaped(options->name) << " in " << base::counted(names->size(), "topic") << "\n";
   if (!link) co_return kExitDone;
   for (const StoppedTopic& topic : link->topics) {
     if (std::ranges::count(*names, topic.name) == 0) continue;
@@ -89,9 +90,9 @@ void add_stops_to(boost::json::object& document, const StoppedTopic& topic) {
 void print_skipped(const StoppedTopic& topic) {
   const std::string name = escaped(topic.name.value());
   if (topic.earlier_skips > 0) {
-    std::cout << name << ": the link has skipped " << topic.earlier_skips
-              << " earlier range(s), with " << topic.earlier_skipped_offsets
-              << " offsets in all.\n";
+    std::cout << name << ": the link has skipped "
+              << base::counted(topic.earlier_skips, "earlier range") << ", with "
+              << topic.earlier_skipped_offsets << " offsets in all.\n";
   }
   for (const auto& skip : topic.skipped) {
     std::cout << name << ": the link has skipped "

@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/text.h"
 #include "client/link_admin.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
@@ -82,14 +83,10 @@ rt::Task<int> report_residency(client::Cluster* cluster, const ResidencyOptions*
   }
   if (!options->client.json && !report->default_regions.empty()) {
     std::cout << "New topics get the rule " << escaped(report->default_regions) << " by default. "
-              << report->topics_without_rule << " topic(s) have no rule; --all lists them.\n";
+              << base::counted(report->topics_without_rule, "topic has", "topics have")
+              << " no rule; --all lists every topic.\n";
   }
   co_return outside == 0 ? kExitDone : kExitFailed;
-}
-
-[[clang::coro_wrapper]] rt::Task<int> residency_task(client::Cluster& cluster,
-                                                     const ResidencyOptions& options) {
-  return report_residency(&cluster, &options);
 }
 
 }  // namespace
@@ -105,7 +102,7 @@ void add_residency(CLI::App& app, Action& action) {
   const auto options = std::make_shared<ResidencyOptions>();
   CLI::App* command =
       add_client_command(*residency, "report", "List every copy of a topic, and its region",
-                         options, &residency_task, action);
+                         options, &report_residency, action);
   command->add_flag("--all", options->all, "Also the topics without a rule");
   command->footer(
       "Exits with 1 when a copy lies outside of its topic's regions.\n\n"

@@ -11,6 +11,7 @@
 #include <fmt/core.h>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/progress_line.h"
 #include "cmd/moldau/common/run_on_loop.h"
@@ -174,9 +175,9 @@ rt::Task<> note_losses(rt::Loop& loop, const std::string& log,
   std::string lines;
   for (const storage::LogFinding& finding : findings) {
     if (!finding.repaired || finding.kind != storage::FindingKind::kLostRecords) continue;
-    lines += fmt::format("log repair gave up {} offset(s) from {} on in {} at {}\n",
-                         finding.upto - finding.from, finding.from.value(), escaped(finding.file),
-                         iso_time(loop.wall_now()));
+    lines += fmt::format("log repair gave up {} from {} on in {} at {}\n",
+                         base::counted(finding.upto - finding.from, "offset"), finding.from.value(),
+                         escaped(finding.file), iso_time(loop.wall_now()));
   }
   if (lines.empty()) co_return;
   const std::string path =

@@ -9,6 +9,7 @@
 #include <fmt/core.h>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "client/admin.h"
 #include "client/reassignment_admin.h"
 #include "cmd/moldau/common/output.h"
@@ -129,7 +130,7 @@ void choose_winner(const ElectOptions& options, LogElection& election) {
   for (const base::BrokerId broker : election.replicas) {
     if (std::ranges::count(options.without, broker.value()) > 0) continue;
     if (!election.ends.contains(broker)) {
-      silent += (silent.empty() ? "" : ",") + std::to_string(broker.value());
+      base::append_listed(silent, std::to_string(broker.value()), ",");
     } else if (!best || election.ends.at(broker) > election.ends.at(*best)) {
       best = broker;
     }

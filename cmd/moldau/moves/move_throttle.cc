@@ -6,6 +6,7 @@
 #include <fmt/core.h>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "client/admin.h"
 #include "client/settings_admin.h"
 
@@ -29,8 +30,7 @@ struct ThrottledReplicas {
 
 void append_replicas(const PartitionMove& move, const BrokerIds& brokers, std::string* list) {
   for (const base::BrokerId id : brokers) {
-    *list +=
-        fmt::format("{}{}:{}", list->empty() ? "" : ",", move.id.partition.value(), id.value());
+    base::append_listed(*list, fmt::format("{}:{}", move.id.partition.value(), id.value()), ",");
   }
 }
 

@@ -8,6 +8,7 @@
 #include <fmt/core.h>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "cmd/moldau/cluster/node_loss_output.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/moves/move_output.h"
@@ -114,7 +115,7 @@ void warn_of_limits(const Placement& placement, const SafeSettings& safe, std::s
     print_error(
         fmt::format("topic {} cannot have {} replicas: its moldau.residency allows {}; add brokers "
                     "in its regions",
-                    topic.value(), factor, survey::counted(allowed, "broker", "brokers")));
+                    topic.value(), factor, base::counted(allowed, "broker")));
   }
   if (safe.without_floor.empty()) return;
   print_error(

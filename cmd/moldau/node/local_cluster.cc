@@ -10,6 +10,7 @@
 
 #include <fmt/core.h>
 
+#include "base/text.h"
 #include "client/cluster.h"
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/client_security.h"
@@ -114,8 +115,9 @@ class Launcher {
     for (const LocalNode& node : nodes_) {
       const config::NetworkConfig& network = node.config.network;
       if (!network.registry) continue;
-      urls += fmt::format("{}{}://{}", urls.empty() ? "" : ",", network.http_tls ? "https" : "http",
-                          rt::Endpoint{network.registry->host, network.registry->port}.to_string());
+      const rt::Endpoint registry{network.registry->host, network.registry->port};
+      base::append_listed(urls, (network.http_tls ? "https://" : "http://") + registry.to_string(),
+                          ",");
     }
     if (!urls.empty()) std::cout << "The schema registry is at " << urls << "\n";
   }
@@ -154,7 +156,7 @@ class Launcher {
     std::string cluster_id;
     std::string addresses;
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
-      addresses += (i == 0 ? "" : ",") + nodes_[i].address().to_string();
+      base::append_listed(addresses, nodes_[i].address().to_string(), ",");
       while (processes_[i].running()) {
         if (const auto id = co_await probe(nodes_[i].address())) {
           cluster_id = *id;

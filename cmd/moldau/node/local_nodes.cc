@@ -10,6 +10,7 @@
 #include <fmt/core.h>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "base/uuid.h"
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/output.h"
@@ -110,7 +111,7 @@ std::string local_properties(const LocalClusterOptions& options, const LocalPort
                              const SecurityFolder& security) {
   std::string quorum;
   for (const std::uint16_t port : ports.controllers) {
-    quorum += fmt::format("{}{}:{}", quorum.empty() ? "" : ",", kLoopback, port);
+    base::append_listed(quorum, fmt::format("{}:{}", kLoopback, port), ",");
   }
   const auto index = static_cast<std::size_t>(id - 1);
   const std::string replicas = std::to_string(std::min(options.nodes, kLocalReplicas));
@@ -151,7 +152,7 @@ OrExitCode<SecurityFolder> write_local_security(const LocalClusterOptions& optio
   order.folder = options.security_folder();
   for (const std::uint16_t port : ports.clients) {
     order.hosts.push_back({kLoopback, "localhost"});
-    order.bootstrap += fmt::format("{}{}:{}", order.bootstrap.empty() ? "" : ",", kLoopback, port);
+    base::append_listed(order.bootstrap, fmt::format("{}:{}", kLoopback, port), ",");
   }
   // An attempt that failed may have left one with other ports.
   std::error_code ignored;
@@ -302,8 +303,10 @@ std::string initial_controllers(const std::vector<LocalNode>& nodes, base::Rng& 
     const config::Listener& listener = node.config.network.controller_listeners.front();
     const rt::Endpoint endpoint{.host = listener.host.empty() ? kLoopback : listener.host,
                                 .port = listener.port};
-    voters += fmt::format("{}{}@{}:{}", voters.empty() ? "" : ",", node.config.node_id.value(),
-                          endpoint.to_string(), base::Uuid::random(rng).to_string());
+    const std::string voter =
+        fmt::format("{}@{}:{}", node.config.node_id.value(), endpoint.to_string(),
+                    base::Uuid::random(rng).to_string());
+    base::append_listed(voters, voter, ",");
   }
   return "--initial-controllers=" + voters;
 }

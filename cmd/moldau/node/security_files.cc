@@ -8,6 +8,7 @@
 
 #include "base/base64.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "cmd/moldau/common/client_security.h"
 #include "cmd/moldau/node/settings_file.h"
 #include "config/access_settings.h"
@@ -34,9 +35,10 @@ std::string scram_credentials_of_admin(const std::string& password) {
     const std::string salt = io::random_password();
     const std::string salted = security::stretch_password(security::digest_for(mechanism), password,
                                                           salt, security::kScramIterationsMin);
-    users += fmt::format("{}{}=[name=admin,salt={},saltedpassword={}]", users.empty() ? "" : ";",
-                         security::scram_name(mechanism), base::to_base64(salt),
-                         base::to_base64(salted));
+    const std::string user =
+        fmt::format("{}=[name=admin,salt={},saltedpassword={}]", security::scram_name(mechanism),
+                    base::to_base64(salt), base::to_base64(salted));
+    base::append_listed(users, user, ";");
   }
   return users;
 }

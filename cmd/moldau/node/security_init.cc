@@ -4,11 +4,13 @@
 #include <iostream>
 #include <map>
 #include <memory>
+#include <ranges>
 
 #include <fmt/core.h>
 
 #include "base/result.h"
 #include "base/rng.h"
+#include "base/text.h"
 #include "base/uuid.h"
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/output.h"
@@ -42,11 +44,8 @@ struct SecuredNode {
 };
 
 std::string joined_addresses(const std::vector<SecuredNode>& nodes, int offset) {
-  std::string text;
-  for (std::size_t i = 0; i < std::min(nodes.size(), kSecuredVotersMax); ++i) {
-    text += (i == 0 ? "" : ",") + nodes[i].address(offset);
-  }
-  return text;
+  return base::join(std::views::take(nodes, kSecuredVotersMax), ",",
+                    [offset](const SecuredNode& node) { return node.address(offset); });
 }
 
 config::Properties secured_node_settings(const std::vector<SecuredNode>& nodes, std::size_t index,
@@ -85,8 +84,9 @@ void print_first_steps(const std::vector<SecuredNode>& nodes, const SecurityFold
     base::Rng rng(std::hash<std::string>()(io::random_password()));
     std::string voters;
     for (std::size_t i = 0; i < std::min(nodes.size(), kSecuredVotersMax); ++i) {
-      voters += fmt::format("{}{}@{}:{}", i == 0 ? "" : ",", i + 1, nodes[i].address(1),
-                            base::Uuid::random(rng).to_string());
+      const std::string directory = base::Uuid::random(rng).to_string();
+      base::append_listed(voters, fmt::format("{}@{}:{}", i + 1, nodes[i].address(1), directory),
+                          ",");
     }
     const std::string file = folder.path + "/nodeN.properties";
     std::cout

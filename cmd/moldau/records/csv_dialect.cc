@@ -4,6 +4,8 @@
 
 #include <fmt/core.h>
 
+#include "base/text.h"
+
 namespace moldau::cmd::csv {
 namespace {
 
@@ -56,7 +58,7 @@ std::vector<std::string> Conventions::interpret(Row& row) {
   }
   if (dialect_ == Dialect::kMysql && !syntax_.cr_ends_row && row.given.back() == Given::kBare &&
       row.fields.back().ends_with('\r')) {
-    warn(Guess::kCr, trimmed(row.fields.back(), "\r"),
+    warn(Guess::kCr, base::trim(row.fields.back(), "\r"),
          "keeps the CR at its end, because the header's line ends without one");
   }
   return std::exchange(warnings_, {});

@@ -9,6 +9,8 @@
 
 #include <fmt/core.h>
 
+#include "base/text.h"
+
 namespace moldau::cmd::csv {
 namespace {
 
@@ -90,7 +92,7 @@ std::optional<bool> is_one_value(Text text, const Trial& best) {
 
 bool reads_as_names(std::span<const std::string> row, std::span<const std::string> below) {
   const auto is_data = [](std::string_view field) {
-    return looks_numeric(trimmed(field)) || field.contains('@');
+    return looks_numeric(base::trim(field, kCsvPadding)) || field.contains('@');
   };
   const auto is_identifier = [](std::string_view field) {
     return field.find_first_not_of("abcdefghijklmnopqrstuvwxyz_0123456789") == field.npos;
@@ -144,9 +146,9 @@ std::optional<Layout> find_layout(Text text, std::string_view candidates) {
 }
 
 std::optional<char> declared_separator(std::string_view line) {
-  line = trimmed(line, "\r\n ");
-  if (line.starts_with('"') && line.ends_with('"')) line = trimmed(line, "\"");
-  if (line.size() != 5 || lower_case(line.substr(0, 4)) != "sep=") return std::nullopt;
+  line = base::trim(line, "\r\n ");
+  if (line.starts_with('"') && line.ends_with('"')) line = base::trim(line, "\"");
+  if (line.size() != 5 || base::lower(line.substr(0, 4)) != "sep=") return std::nullopt;
   const char separator = line[4];
   const bool is_sign = std::ispunct(static_cast<unsigned char>(separator)) != 0 && separator != '"';
   if (!is_sign && separator != '\t') return std::nullopt;

@@ -2,13 +2,14 @@
 
 #include <algorithm>
 
+#include "base/text.h"
 #include "cmd/moldau/records/csv_layout.h"
 #include "cmd/moldau/records/csv_row.h"
 
 namespace moldau::cmd::csv {
 
 Likeness::Likeness(Input input)
-    : is_named_csv_(lower_case(input.path).ends_with(".csv")), lines_left_(kTitleRowsMax) {
+    : is_named_csv_(base::lower(input.path).ends_with(".csv")), lines_left_(kTitleRowsMax) {
   if (input.key_separator.size() == 1 && kSeparators.contains(input.key_separator)) {
     separator_ = input.key_separator;
   }
@@ -20,7 +21,7 @@ bool Likeness::shows_in(std::string_view line) {
   if (separator_.empty() || (lines_left_ == 0 && !quotes_count)) return false;
   const std::size_t at = line.find(separator_[0]);
   const bool is_split = at != std::string_view::npos;
-  const std::string_view value = is_split ? trimmed(line.substr(at + 1)) : "";
+  const std::string_view value = is_split ? base::trim(line.substr(at + 1), kCsvPadding) : "";
   if (value.starts_with('{') || value.starts_with('[')) {
     lines_left_ = 0;
     return false;

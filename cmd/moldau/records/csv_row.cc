@@ -7,6 +7,7 @@
 
 #include <fmt/core.h>
 
+#include "base/text.h"
 #include "base/utf8.h"
 
 namespace moldau::cmd::csv {
@@ -84,7 +85,7 @@ void take_bare(std::string_view& rest, IsEnd is_end, Syntax syntax, Row& row) {
   const auto is_blank = [](char letter) { return letter == ' ' || letter == '\t'; };
   if (field.empty() || (!is_blank(field.front()) && !is_blank(field.back()))) return;
   row.has_padding = true;
-  if (!syntax.keeps_blanks) field = std::string(trimmed(field));
+  if (!syntax.keeps_blanks) field = std::string(base::trim(field, kCsvPadding));
 }
 
 Split split_fields(Text text, std::string_view separators, Syntax syntax, Row& row) {
@@ -130,7 +131,8 @@ Split split_fields(Text text, std::string_view separators, Syntax syntax, Row& r
 
 bool Row::is_empty() const {
   for (std::size_t i = 0; i < fields.size(); ++i) {
-    if (!(given[i] == Given::kQuoted ? fields[i] : trimmed(fields[i])).empty()) return false;
+    if (!(given[i] == Given::kQuoted ? fields[i] : base::trim(fields[i], kCsvPadding)).empty())
+      return false;
   }
   return true;
 }
@@ -172,19 +174,6 @@ std::string cause_of(Split split, const Row& row) {
     default:
       return "";
   }
-}
-
-std::string_view trimmed(std::string_view text, std::string_view blanks) {
-  skip_blanks(text, blanks);
-  return text.substr(0, text.find_last_not_of(blanks) + 1);
-}
-
-std::string lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& letter : lower) {
-    if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
-  }
-  return lower;
 }
 
 bool looks_numeric(std::string_view field) {

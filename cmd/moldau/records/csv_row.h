@@ -68,8 +68,9 @@ enum class Split : std::uint8_t {
 // not an error.
 [[nodiscard]] std::string cause_of(Split split, const Row& row);
 
-[[nodiscard]] std::string_view trimmed(std::string_view text, std::string_view blanks = " \t");
-[[nodiscard]] std::string lower_case(std::string_view text);
+// What may pad a field.
+inline constexpr std::string_view kCsvPadding = " \t";
+
 // Whether the field is a number, a date or a time in some country's spelling.
 [[nodiscard]] bool looks_numeric(std::string_view field);
 // Whether a spreadsheet would run the text, or would without the apostrophes at its start. `sql
@@ -77,5 +78,8 @@ enum class Split : std::uint8_t {
 [[nodiscard]] bool needs_formula_guard(std::string_view text);
 // Formats a field for a message: in quotes, and shortened if it is long.
 [[nodiscard]] std::string cited(std::string_view field);
+
+[[nodiscard]] std::string_view trimmed(std::string_view text, std::string_view blanks = " \t");
+[[nodiscard]] std::string lower_case(std::string_view text);
 
 }  // namespace moldau::cmd::csv

@@ -160,17 +160,13 @@ rt::Task<int> get_keys(client::Cluster* cluster, const GetOptions* options) {
   co_return all_found && !undecoded && !output.closed() ? kExitDone : kExitFailed;
 }
 
-[[clang::coro_wrapper]] rt::Task<int> run_get(client::Cluster& cluster, const GetOptions& options) {
-  return get_keys(&cluster, &options);
-}
-
 }  // namespace
 
 void add_get(CLI::App& app, Action& action) {
   auto options = std::make_shared<GetOptions>();
   CLI::App* command =
       add_client_command(app, "get", "Print the values of keys of a topic with moldau.lookup=true",
-                         options, &run_get, action);
+                         options, &get_keys, action);
   command->add_option("topic", options->topic, "The topic")->required();
   command->add_option("key", options->keys, "The keys; the exit code is 1 if one has no value")
       ->required();

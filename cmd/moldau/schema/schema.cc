@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
@@ -37,11 +38,9 @@ rt::Task<SchemaOutcome> list_schema_versions(Registry* registry, const SchemaOpt
     const std::string target = path + "/" + schema_client::escaped(shown_value(version)) + query;
     documents.push_back(CO_TRY(co_await ask_registry(registry, "GET", target)));
     const auto stored = CO_TRY(schema_client::parse_stored_schema(json_text(documents.back())));
-    std::string references;
-    for (const schema_client::StoredReference& each : stored.references) {
-      references += (references.empty() ? "" : " ") + each.name + "=" + each.subject + ":" +
-                    std::to_string(each.version);
-    }
+    const std::string references = base::join(stored.references, " ", [](const auto& each) {
+      return each.name + "=" + each.subject + ":" + std::to_string(each.version);
+    });
     table.add({std::to_string(stored.version), std::to_string(stored.id),
                std::string(serde::name_of(stored.format)), references.empty() ? "-" : references});
   }
@@ -181,11 +180,8 @@ rt::Task<SchemaOutcome> delete_schema(Registry* registry, const SchemaOptions* o
         {"subject", subject}, {"versions", versions}, {"permanent", options->permanent}});
     co_return kExitDone;
   }
-  std::cout << "deleted version" << (versions.size() == 1 ? " " : "s ");
-  for (std::size_t i = 0; i < versions.size(); ++i) {
-    std::cout << (i == 0 ? "" : ", ") << shown_value(versions[i]);
-  }
-  std::cout << " of subject " << printable(subject)
+  std::cout << "deleted " << base::plural(versions.size(), "version") << " "
+            << base::join(versions, ", ", shown_value) << " of subject " << printable(subject)
             << (options->permanent ? " permanently\n" : "; records can still be decoded\n");
   co_return kExitDone;
 }

@@ -24,11 +24,6 @@ rt::Task<int> run_schema_task(client::Cluster* cluster, const SchemaOptions* opt
   co_return outcome ? *outcome : failed(outcome.error());
 }
 
-[[clang::coro_wrapper]] rt::Task<int> schema_task(client::Cluster& cluster,
-                                                  const SchemaOptions& options) {
-  return run_schema_task(&cluster, &options);
-}
-
 }  // namespace
 
 std::string SchemaOptions::subject_path() const {
@@ -43,7 +38,7 @@ SchemaCommand add_schema_command(CLI::App& parent, const char* name, const char*
                                  SchemaTask task, Action& action) {
   const auto options = std::make_shared<SchemaOptions>();
   options->task = task;
-  CLI::App* command = add_client_command(parent, name, help, options, &schema_task, action);
+  CLI::App* command = add_client_command(parent, name, help, options, &run_schema_task, action);
   options->registry.add_to(*command);
   return {.app = command,
           .options = options.get(),

@@ -157,18 +157,13 @@ rt::Task<int> run_schema_import(client::Cluster* cluster, const SchemaImportOpti
   co_return all.imported.size() == all.versions.size() ? kExitDone : kExitFailed;
 }
 
-[[clang::coro_wrapper]] rt::Task<int> schema_import_task(client::Cluster& cluster,
-                                                         const SchemaImportOptions& options) {
-  return run_schema_import(&cluster, &options);
-}
-
 }  // namespace
 
 void add_schema_import(CLI::App& parent, Action& action) {
   const auto options = std::make_shared<SchemaImportOptions>();
   CLI::App* command =
       add_client_command(parent, "import", "Bring back schemas from another topic, with their ids",
-                         options, &schema_import_task, action);
+                         options, &run_schema_import, action);
   options->registry.add_to(*command);
   command->add_option("topic", options->topic, "A topic with records of _schemas")->required();
   command->footer(

@@ -339,17 +339,11 @@ rt::Task<int> abort_txn(client::Cluster* cluster, const TxnOptions* options) {
   co_return kExitUsage;
 }
 
-template <rt::Task<int> (*kTask)(client::Cluster*, const TxnOptions*)>
-[[clang::coro_wrapper]] rt::Task<int> txn_task(client::Cluster& cluster,
-                                               const TxnOptions& options) {
-  return kTask(&cluster, &options);
-}
-
 void add_txn_abort(CLI::App& txn, Action& action) {
   const auto options = std::make_shared<TxnOptions>();
   CLI::App* command =
       add_client_command(txn, "abort", "Abort a transaction, to unblock read_committed consumers",
-                         options, &txn_task<&abort_txn>, action);
+                         options, &abort_txn, action);
   CLI::Option* id =
       command->add_option("id", options->ids, "Transactional id; its producer is fenced")
           ->expected(1);
@@ -382,8 +376,8 @@ void add_txn(CLI::App& app, Action& action) {
       "  moldau txn abort billing-1");
 
   const auto listed = std::make_shared<TxnOptions>();
-  CLI::App* command = add_client_command(*txn, "list", "List transactional ids", listed,
-                                         &txn_task<&list_txns>, action);
+  CLI::App* command =
+      add_client_command(*txn, "list", "List transactional ids", listed, &list_txns, action);
   listed->client.add_watch_to(*command);
   command->add_option("--state", listed->state, "Only ids in this state, for example ongoing");
   command->footer("Example:\n  moldau txn list --state ongoing");
@@ -391,7 +385,7 @@ void add_txn(CLI::App& app, Action& action) {
   const auto told = std::make_shared<TxnOptions>();
   command = add_client_command(*txn, "describe",
                                "Show which producers hold last stable offsets back, and since when",
-                               told, &txn_task<&describe_txns>, action);
+                               told, &describe_txns, action);
   told->client.add_watch_to(*command);
   command->add_option("id", told->ids, "Only these transactional ids");
   command->add_option("--topic,-t", told->topic, "Only partitions of this topic");

@@ -1,6 +1,9 @@
 #include "cmd/moldau/usage/value_checks.h"
 
+#include <ranges>
 #include <utility>
+
+#include "base/text.h"
 
 namespace moldau::cmd {
 namespace {
@@ -32,9 +35,7 @@ CLI::Validator one_of(std::map<std::string, int> numbers) {
               text = std::to_string(found->second);
               return "";
             }
-            std::string words;
-            for (const auto& [word, number] : numbers) words += (words.empty() ? "" : ", ") + word;
-            return text + " is none of " + words;
+            return text + " is none of " + base::join(std::views::keys(numbers));
           },
           ""};
 }

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/number_text.h"
+#include "base/text.h"
 #include "config/memory_budget.h"
 #include "config/table.h"
 #include "config/value.h"
@@ -70,7 +71,7 @@ UplinkSettings take_uplinks(config::Properties& file, Problems& problems) {
                                std::size_t unset) {
     const std::optional<std::string_view> text = file.get(key);
     const auto number =
-        text ? base::parse_integer<std::size_t>(config::trim(*text), least, most) : unset;
+        text ? base::parse_integer<std::size_t>(base::trim(*text), least, most) : unset;
     if (!number) {
       refuse_key(problems, file, key,
                  std::string(key) + " has to be a whole number from " + std::to_string(least) +
@@ -97,7 +98,7 @@ UplinkSettings take_uplinks(config::Properties& file, Problems& problems) {
     if (!key.starts_with(kClusterPrefix)) continue;
     const std::string_view own = std::string_view(key).substr(kClusterPrefix.size());
     if (own == "id") {
-      uplinks.cluster_id = config::trim(property.value);
+      uplinks.cluster_id = base::trim(property.value);
     } else if (own == "security.protocol" || own.starts_with("ssl.") || own.starts_with("sasl.")) {
       uplinks.client.set(own, property.value, property.line);
     } else if (key != kServersKey) {
@@ -119,7 +120,7 @@ void check_node_keys(const config::Properties& file, Problems& problems) {
       refuse_key(problems, file, name, name + " is not a setting of an edge; remove it");
     }
   }
-  if (config::trim(file.get("listeners").value_or("")).empty()) {
+  if (base::trim(file.get("listeners").value_or("")).empty()) {
     refuse_key(problems, file, "listeners",
                "listeners has to say where clients connect, such as SASL_SSL://:9093");
   }
@@ -130,7 +131,7 @@ config::Properties as_node_file(config::Properties file) {
   const auto append = [&file](std::string_view key, std::string_view unset, std::string_view more) {
     const auto found = file.entries().find(key);
     const int line = found == file.entries().end() ? 0 : found->second.line;
-    file.set(key, std::string(config::trim(file.get(key).value_or(unset))).append(more), line);
+    file.set(key, std::string(base::trim(file.get(key).value_or(unset))).append(more), line);
   };
   append(kProtocolMapKey,
          "PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL",

@@ -10,6 +10,7 @@
 #include <boost/beast/http/status.hpp>
 
 #include "base/hex_text.h"
+#include "base/text.h"
 
 namespace moldau::console {
 namespace {
@@ -28,12 +29,6 @@ void append_header(std::string& head, std::string_view name, std::string_view va
 
 }  // namespace
 
-std::string ascii_lower(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return lower;
-}
-
 std::string_view HttpRequest::header(std::string_view name) const {
   const auto found = std::ranges::find(headers, name, &HttpHeader::name);
   return found == headers.end() ? std::string_view() : found->value;
@@ -41,7 +36,7 @@ std::string_view HttpRequest::header(std::string_view name) const {
 
 std::string HttpRequest::media_type() const {
   const std::string_view type = header("content-type");
-  return ascii_lower(type.substr(0, type.find_first_of("; \t")));
+  return base::lower(type.substr(0, type.find_first_of("; \t")));
 }
 
 std::string_view target_path(std::string_view target) {
@@ -115,10 +110,10 @@ HttpParse parse_request(std::string_view bytes, HttpRequest& into) {
           .keep_alive = parser.keep_alive() && parser.get().version() > 10};
   for (const auto& field : parser.get()) {
     into.headers.push_back(
-        {ascii_lower(std::string(field.name_string())), std::string(field.value())});
+        {base::lower(std::string(field.name_string())), std::string(field.value())});
     // A proxy in front might see the body end elsewhere.
     const HttpHeader& header = into.headers.back();
-    if (header.name == "transfer-encoding" && ascii_lower(header.value) != "chunked") {
+    if (header.name == "transfer-encoding" && base::lower(header.value) != "chunked") {
       return HttpParse::kBad;
     }
   }

@@ -41,7 +41,6 @@ struct HttpRequest {
 // What stands in the places of the pattern's {names}, decoded; nothing when the path does not fit.
 [[nodiscard]] std::optional<std::vector<HttpHeader>> match_path(std::string_view pattern,
                                                                 std::string_view path);
-[[nodiscard]] std::string ascii_lower(std::string_view text);
 
 enum class HttpParse : std::uint8_t { kNeedMore, kBad, kTooLarge, kDone };
 
@@ -78,5 +77,7 @@ class ChunkedBody {
 // A whole response, after which the connection ends.
 [[nodiscard]] std::string http_response(int status, std::string_view content_type,
                                         std::string_view body);
+
+[[nodiscard]] std::string ascii_lower(std::string_view text);
 
 }  // namespace moldau::console

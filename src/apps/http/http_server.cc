@@ -5,6 +5,7 @@
 #include <array>
 #include <utility>
 
+#include "base/text.h"
 #include "http/internal/http_connection.h"
 #include "rt/rewound_connection.h"
 #include "rt/sleep.h"
@@ -49,7 +50,7 @@ Refusable<HttpServer::Match> HttpServer::find_route(const HttpRequest& request) 
       if (!parameters) continue;
       if (entry.route.method == method) return Match{&entry, std::move(*parameters)};
       if (allowed.contains(entry.route.method)) continue;
-      allowed += (allowed.empty() ? "" : ", ") + entry.route.method;
+      base::append_listed(allowed, entry.route.method);
       if (entry.route.method == "GET") allowed += ", HEAD";
     }
     if (allowed.empty()) continue;

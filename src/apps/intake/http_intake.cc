@@ -9,6 +9,7 @@
 #include "base/json_text.h"
 #include "base/number_text.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "client/partitioner.h"
 #include "intake/internal/posting.h"
 #include "logformat/otlp.h"
@@ -303,8 +304,8 @@ rt::Task<Outcome> HttpIntake::write_logs(Exchange* exchange, OtlpEncoding encodi
   std::string why = logs.why.sentence;
   const std::size_t large = CO_TRY(co_await write_entries(exchange, request, std::move(logs)));
   if (large > 0) {
-    why += (why.empty() ? "" : " ") + std::to_string(large) +
-           " of the records are larger than the topic's max.message.bytes.";
+    base::append_listed(why, std::to_string(large), " ");
+    why += " of the records are larger than the topic's max.message.bytes.";
   }
   co_return console::Response{.content_type = type,
                               .body = logformat::otlp_response(encoding, rejected + large, why)};

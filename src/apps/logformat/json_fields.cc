@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/json_escapes.h"
+#include "base/text.h"
 #include "base/utf8.h"
 
 namespace moldau::logformat {
@@ -136,7 +137,7 @@ bool JsonField::is_named(std::string_view dotted) const {
 std::string JsonField::dotted_name() const {
   std::string name;
   for (const JsonStep& step : path) {
-    if (!step.index) name.append(name.empty() ? "" : ".").append(step.name);
+    if (!step.index) base::append_listed(name, step.name, ".");
   }
   return name;
 }

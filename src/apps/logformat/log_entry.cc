@@ -11,6 +11,7 @@
 #include "base/iso_time.h"
 #include "base/json_text.h"
 #include "base/number_text.h"
+#include "base/text.h"
 
 namespace moldau::logformat {
 namespace {
@@ -51,10 +52,7 @@ std::optional<Microseconds> microseconds_of(std::string_view text, unsigned form
 std::string_view name_of(Severity severity) { return kSeverities[std::to_underlying(severity)]; }
 
 std::optional<Severity> severity_named(std::string_view name) {
-  const auto is = [name](std::string_view known) {
-    return std::ranges::equal(name, known, {},
-                              [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; });
-  };
+  const auto is = [name](std::string_view known) { return base::same_in_any_case(name, known); };
   for (std::size_t i = 0; i < kSeverities.size(); ++i) {
     if (is(kSeverities[i])) return static_cast<Severity>(i);
   }

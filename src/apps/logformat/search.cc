@@ -9,6 +9,7 @@
 #include <fmt/core.h>
 
 #include "base/json_escapes.h"
+#include "base/text.h"
 
 namespace moldau::logformat {
 namespace {
@@ -83,11 +84,9 @@ std::vector<std::string> spellings_of(std::string wanted) {
   return spellings;
 }
 
-char lower_letter(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
-
 bool is_ascii(char c) { return static_cast<unsigned char>(c) < 0x80; }
 
-// RE2 knows the cases of all letters. Nothing where lower_letter() does, or for what is not UTF-8.
+// RE2 knows the cases of all letters. Nothing where base::lower() does, or for what is not UTF-8.
 std::optional<pattern::Search> in_any_case(std::string_view text) {
   if (text.size() > kFoldedSearchBytesMax || std::ranges::all_of(text, is_ascii)) {
     return std::nullopt;
@@ -152,7 +151,7 @@ TextSearch::TextSearch(std::string wanted)
     : spellings_(spellings_of(std::move(wanted))),
       spans_tokens_(spellings_[0].find_first_of(kJsonPunctuation) != std::string::npos) {
   for (std::string& one : spellings_) {
-    std::ranges::transform(one, one.begin(), lower_letter);
+    one = base::lower(one);
     folded_.push_back(in_any_case(one));
   }
 }
@@ -162,7 +161,7 @@ bool TextSearch::holds(std::string_view text, std::size_t spellings) {
     if (folded && folded->occurs_in(text)) return true;
   }
   lowered_.resize(text.size());
-  std::ranges::transform(text, lowered_.begin(), [](char c) { return lower_letter(c); });
+  std::ranges::transform(text, lowered_.begin(), [](char c) { return base::lower(c); });
   // Unlike find(), it takes linear time whatever the text is.
   return std::ranges::any_of(std::span(spellings_).first(spellings), [this](const auto& one) {
     return memmem(lowered_.data(), lowered_.size(), one.data(), one.size()) != nullptr;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <ranges>
 
+#include "base/text.h"
+
 namespace moldau::manual {
 namespace {
 
@@ -76,7 +78,7 @@ std::string anchor_of(std::string_view heading) {
   std::string anchor;
   for (const char c : heading) {
     if (c >= 'A' && c <= 'Z') {
-      anchor += static_cast<char>(c - 'A' + 'a');
+      anchor += base::lower(c);
     } else if ((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_' || c == '-') {
       anchor += c;
     } else if (c == ' ') {

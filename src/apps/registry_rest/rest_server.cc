@@ -6,6 +6,7 @@
 
 #include "base/json_text.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "schema_client/cluster_registry.h"
 
 namespace moldau::registry_rest {
@@ -80,7 +81,7 @@ void reword(const console::HttpRequest& request, console::Response& response) {
     base::append_json_string(body, sentence_of(response));
     response.body = body + "}";
   }
-  const std::string accepted = console::ascii_lower(request.header("accept"));
+  const std::string accepted = base::lower(request.header("accept"));
   response.content_type = kContentType;
   if (accepted.contains(kContentType)) return;
   for (const std::string_view type : {"application/vnd.schemaregistry+json", "application/json"}) {

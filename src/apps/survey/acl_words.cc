@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "metadata/mismatch.h"
 
 namespace moldau::survey {
@@ -58,9 +59,7 @@ std::expected<std::string, std::string> acl_principal_of(std::string_view word) 
   }
   if (!parts) return "User:" + std::string(word);
   const std::string_view type = parts->type;
-  const auto lower = [](unsigned char c) { return std::tolower(c); };
-  if (type != config::kUserType &&
-      std::ranges::equal(type, std::string_view("user"), {}, lower, lower)) {
+  if (type != config::kUserType && base::same_in_any_case(type, config::kUserType)) {
     return std::unexpected(std::string(word) +
                            " is nobody: write User:" + std::string(parts->name));
   }
@@ -74,7 +73,7 @@ std::expected<AclOperation, std::string> acl_operation_of(std::string_view word)
   for (int number = static_cast<int>(AclOperation::kAll);; ++number) {
     const std::string_view name = name_of(static_cast<AclOperation>(number));
     if (name.empty()) break;
-    names += (names.empty() ? "" : ", ") + std::string(name);
+    base::append_listed(names, name);
   }
   return std::unexpected("\"" + std::string(word) + "\" is not an operation; choose from " + names);
 }

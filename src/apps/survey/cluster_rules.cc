@@ -7,6 +7,7 @@
 
 #include <fmt/core.h>
 
+#include "base/text.h"
 #include "config/protection.h"
 #include "config/replication_floor.h"
 #include "metadata/metadata_version.h"
@@ -308,11 +309,11 @@ void brokers_that_differ(const CheckFacts& facts, Findings& found) {
   }
   for (const auto& [key, values] : keys) {
     if (values.size() < 2) continue;
-    std::string text;
-    for (const auto& [value, brokers] : values) {
-      text += (text.empty() ? "" : "; ") + (value.empty() ? "empty" : value) +
-              (brokers.size() == 1 ? " on broker " : " on brokers ") + some_of(brokers);
-    }
+    const std::string text = base::join(values, "; ", [](const auto& each) {
+      const auto& [value, brokers] = each;
+      return (value.empty() ? "empty" : value) + " on " + base::plural(brokers.size(), "broker") +
+             " " + some_of(brokers);
+    });
     found.push_back(
         {.gravity = Gravity::kWarning,
          .rule = "brokers-differ",
@@ -444,7 +445,7 @@ void controllers_without_vote(const CheckFacts& facts, Findings& found) {
                      .where = "node " + id_text(id),
                      .what = "controller " + id_text(id) + " runs and is no voter",
                      .why = fmt::format("The quorum has {}, of which {} may fail.",
-                                        counted(facts.voters.size(), "voter", "voters"),
+                                        base::counted(facts.voters.size(), "voter"),
                                         (facts.voters.size() - 1) / 2),
                      .fix = "moldau quorum add " + id_text(id)});
   }

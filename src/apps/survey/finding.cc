@@ -4,6 +4,8 @@
 #include <cctype>
 #include <tuple>
 
+#include "base/text.h"
+
 namespace moldau::survey {
 namespace {
 
@@ -45,17 +47,8 @@ Findings in_order(Findings findings) {
   return ordered;
 }
 
-std::string counted(std::size_t count, std::string_view one, std::string_view many) {
-  return std::to_string(count) + " " + std::string(count == 1 ? one : many);
-}
-
 std::string some_of(const std::vector<std::string>& names) {
-  std::string text;
-  for (std::size_t i = 0; i < std::min(names.size(), kNamesShown); ++i) {
-    text += (text.empty() ? "" : ", ") + names[i];
-  }
-  if (names.size() <= kNamesShown) return text;
-  return text + " and " + std::to_string(names.size() - kNamesShown) + " more";
+  return base::join_some(names, kNamesShown);
 }
 
 std::string shell_word(const std::string& word) {

@@ -37,12 +37,12 @@ inline constexpr const char* kCheckWithAllTopics =
 // The most urgent first; findings that differ only in where they are become one.
 [[nodiscard]] Findings in_order(Findings findings);
 
-// "1 topic", "2 topics".
-[[nodiscard]] std::string counted(std::size_t count, std::string_view one, std::string_view many);
 // "a, b, c and 4 more".
 [[nodiscard]] std::string some_of(const std::vector<std::string>& names);
 
 // In quotes, if a shell would not read it as that one word.
 [[nodiscard]] std::string shell_word(const std::string& word);
+
+[[nodiscard]] std::string counted(std::size_t count, std::string_view one, std::string_view many);
 
 }  // namespace moldau::survey

@@ -4,6 +4,7 @@
 #include <cctype>
 #include <utility>
 
+#include "base/text.h"
 #include "config/table.h"
 #include "security/sasl_messages.h"
 #include "server/login_settings.h"
@@ -13,11 +14,7 @@
 namespace moldau::survey {
 namespace {
 
-std::string lower_case_of(std::string_view text) {
-  std::string lower(config::trim(text));
-  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return lower;
-}
+std::string lower_case_of(std::string_view text) { return base::lower(base::trim(text)); }
 
 // Without the prefixes of a listener and a mechanism.
 std::string_view bare_key(std::string_view key) {
@@ -173,7 +170,7 @@ Findings check_kafka_settings(config::Properties settings) {
     if (problem.kind == config::Problem::Kind::kError) {
       found.push_back(start_refusal("invalid", problem.message));
     } else {
-      ignored += (ignored.empty() ? "" : ", ") + problem.key;
+      base::append_listed(ignored, problem.key);
     }
   }
   refused_logins(loaded.config, found);

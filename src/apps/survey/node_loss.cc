@@ -7,6 +7,7 @@
 #include <fmt/core.h>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "config/replication_floor.h"
 #include "metadata/rack_tags.h"
 #include "survey/finding.h"
@@ -70,7 +71,7 @@ void judge_topics(const ClusterFacts& cluster, const MinIsrs& min_isrs, NodeLoss
   for (const auto& [weakness, names] : weak) {
     const bool needs_brokers = too_few && weakness->fix == kReplicateCommand;
     loss.risks.push_back(
-        {.what = fmt::format("{} {}: {}", counted(names.size(), "topic", "topics"), weakness->what,
+        {.what = fmt::format("{} {}: {}", base::counted(names.size(), "topic"), weakness->what,
                              some_of(names)),
          .fix = (needs_brokers ? "run three brokers, then " : "") + std::string(weakness->fix)});
   }
@@ -88,9 +89,8 @@ void judge_voters(const ClusterFacts& cluster, const std::vector<VoterFacts>& vo
   const std::size_t majority = voters.size() / 2 + 1;
   if (voters.empty() || current > majority) return;
   if (voters.size() == majority) {
-    loss.risks.push_back(
-        {.what = "the quorum has only " + counted(voters.size(), "voter", "voters"),
-         .fix = "have three controllers vote: moldau quorum add NODE"});
+    loss.risks.push_back({.what = "the quorum has only " + base::counted(voters.size(), "voter"),
+                          .fix = "have three controllers vote: moldau quorum add NODE"});
   } else {
     loss.risks.push_back({.what = fmt::format("{} of {} voters keep up, and the quorum needs {}",
                                               current, voters.size(), majority),

@@ -1,6 +1,7 @@
 #include "survey/protection_text.h"
 
 #include "base/iso_text.h"
+#include "base/text.h"
 #include "survey/units.h"
 
 namespace moldau::survey {
@@ -16,9 +17,8 @@ config::Protection protection_in(
 
 std::string protection_text(const config::Protection& protection, base::Timestamp now) {
   std::string text;
-  const auto add = [&text](const std::string& part) { text += (text.empty() ? "" : "; ") + part; };
-  if (protection.is_held())
-    add("held by " + config::holds_text(protection.holds, ", ") + " until released");
+  const auto add = [&text](const std::string& part) { base::append_listed(text, part, "; "); };
+  if (protection.is_held()) add("held by " + base::join(protection.holds) + " until released");
   if (protection.minimum.count() == 0) add("no deletion and no trim");
   if (protection.minimum.count() > 0) {
     const std::string ms = std::to_string(protection.minimum.count());

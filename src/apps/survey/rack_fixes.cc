@@ -7,6 +7,7 @@
 #include <fmt/core.h>
 
 #include "balance/plan.h"
+#include "base/text.h"
 #include "config/rack_settings.h"
 #include "config/replication_floor.h"
 #include "config/residency.h"
@@ -35,7 +36,7 @@ metadata::Minimum replicated_minimum(metadata::Minimum minimum) {
 std::string lower_minimum(metadata::Minimum& minimum, const metadata::Minimum& limit) {
   std::string changes;
   const auto lower = [&](std::string_view key, std::int32_t& value, std::int32_t most) {
-    if (value > most) changes += fmt::format("{}{}={}", changes.empty() ? "" : " ", key, most);
+    if (value > most) base::append_listed(changes, fmt::format("{}={}", key, most), " ");
     value = std::min(value, most);
   };
   lower(kMinIsrKey, minimum.replicas, limit.replicas);

@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/text.h"
 #include "metadata/kafka_tier.h"
 #include "metadata/metadata_version.h"
 #include "survey/node_loss.h"
@@ -76,7 +77,8 @@ void topics_in_kafkas_tier(const ReplaceFacts& facts, Findings& found) {
       {.gravity = Gravity::kDanger,
        .rule = "tiered-topic",
        .where = some_of(tiered),
-       .what = counted(tiered.size(), "topic is", "topics are") + " in Kafka's tiered storage",
+       .what =
+           base::counted(tiered.size(), "topic is", "topics are") + " in Kafka's tiered storage",
        .why = "Moldau cannot read Kafka's remote segments. A broker with a replica of such a topic "
               "does not start.",
        .fix = "keep their replicas on brokers that stay Kafka, or " + std::string(kCopyInstead)});
@@ -107,11 +109,12 @@ void unsafe_restarts(const ReplaceFacts& facts, Findings& found) {
   }
   const std::size_t behind = check.cluster.partitions().short_of_replicas;
   if (behind == 0) return;
-  found.push_back({.gravity = Gravity::kWarning,
-                   .rule = "under-replicated",
-                   .what = counted(behind, "partition is", "partitions are") + " under-replicated",
-                   .why = "A replica is catching up, or is being moved.",
-                   .fix = "wait, and check again before you stop the next node"});
+  found.push_back(
+      {.gravity = Gravity::kWarning,
+       .rule = "under-replicated",
+       .what = base::counted(behind, "partition is", "partitions are") + " under-replicated",
+       .why = "A replica is catching up, or is being moved.",
+       .fix = "wait, and check again before you stop the next node"});
 }
 
 void client_metrics(const ReplaceFacts& facts, Findings& found) {

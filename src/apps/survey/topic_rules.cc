@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "base/text.h"
 #include "metadata/rack_rules.h"
 #include "survey/cluster_rules.h"
 #include "survey/protection_text.h"
@@ -60,14 +61,15 @@ void partitions_without_leader(const CheckFacts& facts, Findings& found) {
     }
   }
   if (names.empty()) return;
-  found.push_back({.gravity = Gravity::kDanger,
-                   .rule = "no-leader",
-                   .where = some_of(names),
-                   .what = counted(names.size(), "partition has", "partitions have") + " no leader",
-                   .why = "Clients can neither read nor write a partition without a leader.",
-                   .fix = "start broker " + broker_names(holders) +
-                          ", which may have the records. If it runs or is lost, `moldau cluster "
-                          "elect` compares the logs of the replicas"});
+  found.push_back(
+      {.gravity = Gravity::kDanger,
+       .rule = "no-leader",
+       .where = some_of(names),
+       .what = base::counted(names.size(), "partition has", "partitions have") + " no leader",
+       .why = "Clients can neither read nor write a partition without a leader.",
+       .fix = "start broker " + broker_names(holders) +
+              ", which may have the records. If it runs or is lost, `moldau cluster "
+              "elect` compares the logs of the replicas"});
 }
 
 void partitions_short_of_replicas(const CheckFacts& facts, Findings& found) {
@@ -101,22 +103,23 @@ void partitions_short_of_replicas(const CheckFacts& facts, Findings& found) {
       "see why broker " + broker_names(missing) +
       " is down or behind: check `moldau cluster`, the broker's log and its disk";
   if (!refusing.empty()) {
-    found.push_back({.gravity = Gravity::kDanger,
-                     .rule = "below-min-isr",
-                     .where = some_of(refusing),
-                     .what = counted(refusing.size(), "partition refuses", "partitions refuse") +
-                             " records sent with acks=all",
-                     .why = why,
-                     .fix = fix});
+    found.push_back(
+        {.gravity = Gravity::kDanger,
+         .rule = "below-min-isr",
+         .where = some_of(refusing),
+         .what = base::counted(refusing.size(), "partition refuses", "partitions refuse") +
+                 " records sent with acks=all",
+         .why = why,
+         .fix = fix});
   }
   if (!lacking.empty()) {
-    found.push_back(
-        {.gravity = Gravity::kWarning,
-         .rule = "under-replicated",
-         .where = some_of(lacking),
-         .what = counted(lacking.size(), "partition is", "partitions are") + " under-replicated",
-         .why = "Replicas have left the ISR, so new records have fewer copies.",
-         .fix = fix});
+    found.push_back({.gravity = Gravity::kWarning,
+                     .rule = "under-replicated",
+                     .where = some_of(lacking),
+                     .what = base::counted(lacking.size(), "partition is", "partitions are") +
+                             " under-replicated",
+                     .why = "Replicas have left the ISR, so new records have fewer copies.",
+                     .fix = fix});
   }
 }
 
@@ -162,7 +165,7 @@ void copies_of_topics(const CheckFacts& facts, Findings& found) {
     found.push_back({.gravity = gravity,
                      .rule = rule,
                      .where = some_of(names),
-                     .what = counted(names.size(), "topic has ", "topics have ") + what,
+                     .what = base::counted(names.size(), "topic has ", "topics have ") + what,
                      .why = why,
                      .fix = fix});
   };
@@ -212,7 +215,7 @@ void unclean_topics(const CheckFacts& facts, Findings& found) {
         {.gravity = Gravity::kDanger,
          .rule = "unclean-election",
          .where = some_of(names),
-         .what = counted(names.size(), "topic allows", "topics allow") +
+         .what = base::counted(names.size(), "topic allows", "topics allow") +
                  " unclean leader election" + level,
          .why =
              "An out-of-sync replica may become leader, which silently loses acknowledged records.",
@@ -251,7 +254,8 @@ void endless_topics(const CheckFacts& facts, Findings& found) {
         {.gravity = Gravity::kNote,
          .rule = "endless-retention",
          .where = some_of(names),
-         .what = counted(names.size(), "topic keeps", "topics keep") + " records for ever" + level,
+         .what = base::counted(names.size(), "topic keeps", "topics keep") + " records for ever" +
+                 level,
          .why =
              "retention.ms is -1, and no retention.bytes is in force, so the disk fills over time.",
          .fix = std::move(fix)});
@@ -320,7 +324,7 @@ void protected_topics(const CheckFacts& facts, Findings& found) {
         {.gravity = Gravity::kNote,
          .rule = "retention-held",
          .where = some_of(names),
-         .what = counted(names.size(), "topic is", "topics are") + " protected: " + text,
+         .what = base::counted(names.size(), "topic is", "topics are") + " protected: " + text,
          .why = "No request or setting removes a protected record, even if the disk fills.",
          .fix = "plan disks for these records. `moldau topic hold TOPIC NAME --release` releases "
                 "a hold that has served its purpose"});

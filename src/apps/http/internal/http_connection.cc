@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "http/gunzip.h"
 #include "rt/work.h"
 
@@ -426,7 +427,7 @@ rt::Task<Refusable<std::string>> HttpConnection::read_raw_body(std::size_t bytes
   std::string body;
   if (!now_.body_unread) co_return body;
   if (now_.request.content_length > bytes_max) co_return body_too_large(bytes_max);
-  if (input_.empty() && ascii_lower(now_.request.header("expect")) == "100-continue") {
+  if (input_.empty() && base::lower(now_.request.header("expect")) == "100-continue") {
     co_await write("HTTP/1.1 100 Continue\r\n\r\n");
   }
   // From here on respond() cannot tell where the body ends.
@@ -455,7 +456,7 @@ rt::Task<Refusable<std::string>> HttpConnection::read_raw_body(std::size_t bytes
 
 rt::Task<Refusable<std::string>> HttpConnection::read_body(std::size_t bytes_max) {
   bytes_max = std::min(bytes_max, server_->options_.limits.body_bytes_max);
-  const std::string encoding = ascii_lower(now_.request.header("content-encoding"));
+  const std::string encoding = base::lower(now_.request.header("content-encoding"));
   const bool packed = encoding == "gzip" || encoding == "x-gzip";
   if (!packed && !encoding.empty() && encoding != "identity") {
     co_return refusal(415, "The only Content-Encoding that is unpacked here is gzip.");

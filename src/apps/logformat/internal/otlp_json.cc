@@ -8,6 +8,7 @@
 #include <boost/json.hpp>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "logformat/internal/otlp_entries.h"
 
 namespace moldau::logformat::internal {
@@ -107,8 +108,7 @@ OtlpResult<OtlpAttributes> json_attributes(const json::value* holder, OtlpNestin
 }
 
 OtlpResult<std::string> json_id(const json::value* record, std::string_view name) {
-  std::string id(TRY(json_text_of(record, name)));
-  for (char& c : id) c = c >= 'A' && c <= 'F' ? static_cast<char>(c - 'A' + 'a') : c;
+  const std::string id = base::lower(TRY(json_text_of(record, name)));
   if (id.find_first_not_of("0123456789abcdef") != std::string::npos) {
     return malformed_otlp(std::string(name) + " is not hexadecimal");
   }

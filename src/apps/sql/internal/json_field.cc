@@ -9,6 +9,7 @@
 #include "base/nearest_word.h"
 #include "base/number_text.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "sql/internal/json_edit.h"
 
 namespace moldau::sql::internal {
@@ -75,24 +76,16 @@ void add_removed_paths(std::string_view patch, const std::string& parent, int de
   }
 }
 
-std::string in_lower_case(std::string_view name) {
-  std::string lower(name);
-  for (char& letter : lower) {
-    if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
-  }
-  return lower;
-}
-
 // A name anywhere in the document that is the last one of the path but for case or a typing error.
 std::string name_alike(std::string_view root, std::string_view path) {
   // Shorter names are near to each other by chance.
   constexpr std::size_t kMistypedBytesMin = 5;
-  const std::string wanted = in_lower_case(path.substr(path.rfind('.') + 1));
+  const std::string wanted = base::lower(path.substr(path.rfind('.') + 1));
   for (const char* node : json_nodes_of(root)) {
     const std::string_view rest(node, root.end());
     const std::size_t end = rest.find('"', 1);
     if (rest[0] != '"' || !rest.substr(end + 1).starts_with(':')) continue;
-    const std::string name = in_lower_case(rest.substr(1, end - 1));
+    const std::string name = base::lower(rest.substr(1, end - 1));
     const std::string_view known = name;
     // A new field is often named after the one that it is computed from.
     const bool is_mistyped = wanted.size() >= kMistypedBytesMin && !wanted.contains(name) &&

@@ -7,6 +7,7 @@
 #include <fmt/core.h>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "sql/internal/null_order.h"
 #include "sql/internal/rewriter.h"
 
@@ -178,7 +179,7 @@ Result<std::string> Rewriter::group_by() {
   for (const Expr* group : core_->written->groups) {
     const Term term = TRY(key_of(*group, false)).term;
     // SQLite would take a constant for the number of a column.
-    append_listed(
+    base::append_listed(
         list, term.small ? "NULL" : comparisons_->among_itself(term, Asked::kEquality).grouped());
     const Expr& bare = without_collation(*group);
     if (!bare.is_topic_column() || !bare.table.empty() || table_column(*core_, bare) == nullptr)
@@ -207,10 +208,10 @@ Result<std::string> Rewriter::order_by(const syntax::Select& written, Core& core
       item->term = sorted;
       item->named = true;
       item->watched = leaves_null_order_open(way);
-      append_listed(
+      base::append_listed(
           list, fmt::format("{} COLLATE {}{}", item - core.items.data() + 1, kBoxCollation, way));
     } else {
-      append_listed(list, ordering_by(key, way));
+      base::append_listed(list, ordering_by(key, way));
     }
   }
   return list;
@@ -237,8 +238,8 @@ Result<std::string> Rewriter::compound_order_by(const syntax::Select& written,
     const Term sorted = comparisons_->among_itself(columns[*index], Asked::kOrder);
     if (collation.empty() && sorted.holds == Term::Holds::kBytes && sorted.collation.empty())
       collation = kBoxCollation;
-    append_listed(list, fmt::format("{}{}{}{}", *index + 1, collation.empty() ? "" : " COLLATE ",
-                                    collation, way));
+    base::append_listed(list, fmt::format("{}{}{}{}", *index + 1,
+                                          collation.empty() ? "" : " COLLATE ", collation, way));
     for (Core& core : cores) {
       const std::string& compound = core.written->compound;
       core.items[*index].watched =
@@ -269,12 +270,12 @@ Result<void> Rewriter::read_values(Core& core) {
     // VALUES would name the column after a bare one in its first row.
     for (std::size_t i = 0; i < rows.size(); ++i) {
       const std::string value = stored(terms[i], column);
-      append_listed(rows[i], terms[i].name.empty() ? value : "+" + value);
+      base::append_listed(rows[i], terms[i].name.empty() ? value : "+" + value);
     }
     core.items.push_back({.term = column, .name = column.sql, .label = new_label()});
   }
   std::string list;
-  for (const std::string& row : rows) append_listed(list, "(" + row + ")");
+  for (const std::string& row : rows) base::append_listed(list, "(" + row + ")");
   core.behind_items = " FROM (VALUES " + list + ")";
   return {};
 }
@@ -336,7 +337,7 @@ Result<Rewriter::Select> Rewriter::select(const syntax::Select& written, CommonT
       if (item.watched && (outermost || found.columns[i].boxed)) {
         value = watched_for_null(value);
       }
-      append_listed(list, value + " AS " + item.label);
+      base::append_listed(list, value + " AS " + item.label);
     }
     if (&core != cores.data()) found.sql += " " + core.written->compound + " ";
     found.sql += (core.written->distinct ? "SELECT DISTINCT " : "SELECT ") + list;

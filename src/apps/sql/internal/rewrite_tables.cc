@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "sql/internal/rewriter.h"
 #include "sql/internal/rows.h"
 
@@ -147,7 +148,7 @@ Result<std::string> Rewriter::from_clause() {
     if (table.written->call != nullptr) {
       std::string list;
       for (const Expr* argument : table.written->call->operands)
-        append_listed(list, TRY(expression(*argument)).in(Form::kDocument));
+        base::append_listed(list, TRY(expression(*argument)).in(Form::kDocument));
       sql += "(" + list + ")";
     }
     sql += table.before_on + TRY(clause("ON", table.written->on));

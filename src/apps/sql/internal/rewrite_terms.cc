@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "sql/internal/null_order.h"
 #include "sql/internal/rewriter.h"
 
@@ -153,7 +154,7 @@ Result<Term> Rewriter::membership(const Expr& expr, const Term& left) {
   const std::vector<Sides> all = sides_of(*comparisons_, left, elements, Asked::kEquality);
   if (!have_one_left(all)) return not_understood(expr.text);
   std::string list;
-  for (const Sides& one : all) append_listed(list, one.right);
+  for (const Sides& one : all) base::append_listed(list, one.right);
   return comparison_term({all[0].left, "(" + list + ")"}, expr.word);
 }
 
@@ -242,7 +243,7 @@ Result<Term> Rewriter::call(const Expr& expr) {
   std::string list;
   for (const syntax::Ordering& one : expr.order) {
     const Term key = comparisons_->among_itself(TRY(expression(*one.key)), Asked::kOrder);
-    append_listed(list, ordering_by(key.ordered(), one.direction));
+    base::append_listed(list, ordering_by(key.ordered(), one.direction));
   }
   if (!list.empty()) made.end.insert(0, " ORDER BY " + list);
   if (expr.filter != nullptr) made.end += TRY(clause("FILTER (WHERE", expr.filter)) + ")";
@@ -265,7 +266,7 @@ Result<std::string> Rewriter::over(syntax::Window window) {
   std::string partition;
   for (const Expr* one : window.partition) {
     const Term key = comparisons_->among_itself(TRY(expression(*one)), Asked::kEquality);
-    append_listed(partition, key.grouped());
+    base::append_listed(partition, key.grouped());
   }
   std::string frame;
   bool measures = false;
@@ -282,7 +283,7 @@ Result<std::string> Rewriter::over(syntax::Window window) {
     const std::string key = !measures ? term.ordered()
                             : whole   ? term.in(Form::kDistance)
                                       : term.inexact("a RANGE");
-    append_listed(order, ordering_by(key, one.direction));
+    base::append_listed(order, ordering_by(key, one.direction));
   }
   return fmt::format(" OVER ({}{}{}{}{})", partition.empty() ? "" : "PARTITION BY ", partition,
                      order.empty() ? "" : " ORDER BY ", order, frame);

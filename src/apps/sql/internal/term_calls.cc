@@ -6,6 +6,7 @@
 
 #include <fmt/core.h>
 
+#include "base/text.h"
 #include "sql/internal/arithmetic.h"
 #include "sql/internal/comparisons.h"
 #include "sql/internal/null_order.h"
@@ -34,7 +35,7 @@ Term made_by(std::string_view maker, std::string arguments) {
 std::string call_text(std::string_view name, const TermCall& call, const auto& spell) {
   std::string list;
   for (std::size_t i = 0; i < call.arguments.size(); ++i)
-    append_listed(list, spell(call.arguments[i], i));
+    base::append_listed(list, spell(call.arguments[i], i));
   return fmt::format("{}({}{}{}", name, call.distinct ? "DISTINCT " : "", list, call.end);
 }
 

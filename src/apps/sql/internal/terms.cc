@@ -5,6 +5,7 @@
 
 #include <fmt/core.h>
 
+#include "base/text.h"
 #include "sql/internal/arithmetic.h"
 #include "sql/internal/comparisons.h"
 #include "sql/internal/digits.h"
@@ -165,8 +166,8 @@ Sides compared(Comparisons& comparisons, const Term& left, const Term& right, As
   const auto lefts = left.parts.empty() ? std::span(&left, 1) : std::span(left.parts);
   for (std::size_t i = 0; i < std::min(lefts.size(), right.parts.size()); ++i) {
     const Sides one = compared(comparisons, lefts[i], right.parts[i], asked, uniform);
-    append_listed(all.left, one.left);
-    append_listed(all.right, one.right);
+    base::append_listed(all.left, one.left);
+    base::append_listed(all.right, one.right);
   }
   return {row_of(left, all.left), row_of(right, all.right)};
 }
@@ -199,10 +200,6 @@ Term literal_term(std::string_view text) {
 }
 
 }  // namespace
-
-void append_listed(std::string& list, std::string_view element) {
-  list.append(list.empty() ? "" : ", ").append(element);
-}
 
 Term Term::literal(std::string_view text) {
   Term term = literal_term(text);

@@ -111,9 +111,6 @@ struct Term {
   void inherit_from(std::span<const Term> terms);
 };
 
-// Appends an element to a comma-separated list.
-void append_listed(std::string& list, std::string_view element);
-
 // --- Comparisons ---------------------------------------------------------------------------------
 // Each of these registers the terms that it compares in `comparisons` (comparisons.h), which warns
 // if the two sides hold mismatched kinds of values.

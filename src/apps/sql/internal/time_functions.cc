@@ -12,6 +12,7 @@
 
 #include "base/number_text.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "sql/internal/functions.h"
 #include "sql/internal/instant.h"
 #include "sql/internal/time_units.h"
@@ -366,7 +367,7 @@ class DateFunction {
     if (functions_->has_warned(subject)) return;
     std::string list;
     for (std::size_t i = 0; i < call.arguments.size(); ++i) {
-      list += (i == 0 ? "" : ", ") + excerpt_of(call.text(i));
+      base::append_listed(list, excerpt_of(call.text(i)));
     }
     std::string text = name_ + "(" + list + ") " + rest;
     if (deferred_ == nullptr || subject != "cut") return functions_->warn(subject, text);

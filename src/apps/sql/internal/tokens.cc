@@ -4,6 +4,8 @@
 #include <cctype>
 #include <sqlite3.h>
 
+#include "base/text.h"
+
 namespace moldau::sql::internal {
 namespace {
 
@@ -94,13 +96,7 @@ std::string Token::unquoted() const {
   return found;
 }
 
-std::string Token::name() const {
-  std::string found = unquoted();
-  for (char& one : found) {
-    if (one >= 'A' && one <= 'Z') one = static_cast<char>(one - 'A' + 'a');
-  }
-  return found;
-}
+std::string Token::name() const { return base::lower(unquoted()); }
 
 std::vector<Token> tokens_of(std::string_view sql) {
   std::vector<Token> tokens{{.text = sql.substr(0, 0)}};

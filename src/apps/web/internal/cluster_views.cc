@@ -5,6 +5,7 @@
 
 #include <fmt/core.h>
 
+#include "base/text.h"
 #include "client/link_admin.h"
 #include "client/reassignment_admin.h"
 #include "config/protection.h"
@@ -226,13 +227,13 @@ std::string health_sentence(const survey::CheckFacts& facts, std::size_t to_mend
   if (survey::quorum_is_lost(facts)) return "The metadata quorum has no leader. " + text + ".";
   const std::string joint = down > 0 ? ", and " : ", but ";
   if (counts.leaderless > 0) {
-    text += joint + survey::counted(counts.leaderless, "partition has", "partitions have") +
-            " no leader";
+    text +=
+        joint + base::counted(counts.leaderless, "partition has", "partitions have") + " no leader";
   } else if (counts.short_of_replicas > 0) {
-    text += joint + survey::counted(counts.short_of_replicas, "partition is", "partitions are") +
+    text += joint + base::counted(counts.short_of_replicas, "partition is", "partitions are") +
             " under-replicated";
   } else if (down == 0 && to_mend > 0) {
-    text += joint + survey::counted(to_mend, "finding needs", "findings need") + " attention";
+    text += joint + base::counted(to_mend, "finding needs", "findings need") + " attention";
   } else if (down == 0 && counts.partitions > 0) {
     text += ", and every partition is in sync";
   }
