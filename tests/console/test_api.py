@@ -169,7 +169,7 @@ def test_the_description_is_the_server(folder):
         for check in (check_records, check_transactions, check_groups, check_topics,
                       check_keys_and_forks, check_schemas):
             check(cluster, api)
-        for path in ("session", "users", "acls", "moves", "links", "residency"):
+        for path in ("session", "manual", "users", "acls", "moves", "links", "residency"):
             api.get(f"/v1/{path}")
         cluster.wait("both brokers' load is there", lambda: any(
             sample["records_in"] for sample in api.get("/v1/load")["samples"]))

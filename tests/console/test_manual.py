@@ -126,9 +126,22 @@ def check_search(tab, pictures):
     page.go_back()
     see(page.get_by_role("searchbox")).to_have_value("log.retention.bytes")
     for text, outcome in [("quorum zzyzx", "some of these words"), ("zzyzx", "Nothing matches"),
-                          ("quorum (", "have these words"), ("[*\\", "Nothing matches")]:
+                          ("quorum (", "have these words"), ("[*\\", "Nothing matches"),
+                          ("quorum " * 60, "more than 400 bytes")]:
         page.get_by_role("searchbox").fill(text)
         tab.shows(outcome)
+
+
+def check_ranking(cluster, api):
+    for text in ("my disks are FULL", "dead broker", "enable ssl"):
+        printed = re.findall(r"^(.+)\n    moldau help ", cluster.run("help", text).stdout, re.M)
+        found = api.get("/v1/manual", search=text)
+        labels = [": ".join(filter(None, (one["title"], one["name"], one["heading"])))
+                  for one in found["items"]]
+        expect(found["complete"] and printed and labels[:len(printed)] == printed,
+               f"{text}: the console has {labels}, and moldau help {printed}")
+    expect(api.get("/v1/manual", search="x" * 400)["total"] == 0, "the longest search")
+    api.call("GET", "/v1/manual", search="x" * 401, status=400)
 
 
 def check_odd_page(tab):
@@ -153,6 +166,7 @@ def test_pages_anchors_and_search(folder):
     with scene.cluster_of(folder) as cluster:
         api = Api(cluster[1].http)
         paths = check_files(api)
+        check_ranking(cluster, api)
         with tab_of(api.origin, folder) as tab:
             check_loads_late(tab)
             check_every_page(tab, paths)

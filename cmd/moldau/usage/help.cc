@@ -25,17 +25,6 @@ constexpr std::size_t kHelpColumnsMax = 100;
 
 using ManualEntries = std::vector<const manual::Entry*>;
 
-// An argument in quotes may have several.
-std::vector<std::string> words_to_look_up(std::span<const std::string> arguments) {
-  std::vector<std::string> words;
-  for (const std::string& argument : arguments) {
-    for (const auto word : std::views::split(argument, ' ')) {
-      if (!word.empty()) words.emplace_back(word.begin(), word.end());
-    }
-  }
-  return words;
-}
-
 std::string related_sections(const manual::Index& index, std::span<const std::string> words,
                              const manual::Entry* shown = nullptr) {
   ManualEntries found = index.search(words).found;
@@ -89,7 +78,7 @@ int refuse_unknown_word(const manual::Index& index, const std::string& word) {
 int print_manual(std::span<const std::string> arguments,
                  std::span<const std::string_view> commands) {
   const manual::Index index(manual::pages(), commands);
-  const std::vector<std::string> words = words_to_look_up(arguments);
+  const std::vector<std::string> words = manual::words_to_look_up(arguments);
   const manual::Screen screen{.columns = std::clamp(terminal_columns().value_or(kHelpColumnsMax),
                                                     kHelpColumnsMin, kHelpColumnsMax),
                               .bold = !coloured("", Colour::kBold).empty()};
@@ -115,7 +104,7 @@ void name_related_sections(std::span<const std::string> arguments,
                            std::span<const std::string_view> commands) {
   std::fflush(stdout);
   const manual::Index index(manual::pages(), commands);
-  fmt::print(stderr, "{}", related_sections(index, words_to_look_up(arguments)));
+  fmt::print(stderr, "{}", related_sections(index, manual::words_to_look_up(arguments)));
 }
 
 }  // namespace moldau::cmd

@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/nearest_word.h"
+#include "base/text.h"
 
 namespace moldau::manual {
 namespace {
@@ -52,7 +53,7 @@ std::string searchable(std::string_view text) {
     const bool is_capital = c >= 'A' && c <= 'Z';
     const bool is_ascii = static_cast<unsigned char>(c) < 0x80;
     if (is_capital || (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || !is_ascii) {
-      words += is_capital ? static_cast<char>(c - 'A' + 'a') : c;
+      words += base::lower(c);
     } else if (words.back() != ' ') {
       words += ' ';
     }
@@ -156,6 +157,28 @@ bool add_word(std::vector<Candidate>& candidates, std::span<const std::string> s
   return !having.empty();
 }
 
+// Without the heading, the targets of links, and the marks of code and of bold text.
+std::string plain_text_of(const Entry& entry) {
+  std::string markdown;
+  for (const Block& block : entry.blocks) {
+    if (block.kind == Block::Kind::kHeading) continue;
+    const bool is_table = block.kind == Block::Kind::kTable;
+    for (const std::string_view line : block.lines | std::views::drop(is_table ? 1 : 0)) {
+      markdown += (is_table ? base::join(cells_of(line), " · ") : std::string(line)) + ' ';
+    }
+  }
+  std::string text;
+  std::string_view rest = markdown;
+  while (const auto link = first_link(rest)) {
+    text.append(rest.substr(0, link->begin)).append(link->label);
+    rest.remove_prefix(link->end);
+  }
+  text += rest;
+  std::erase(text, '`');
+  for (std::size_t at = 0; (at = text.find("**", at)) != std::string::npos;) text.erase(at, 2);
+  return text;
+}
+
 }  // namespace
 
 Index::Index(std::span<const Page> pages, std::span<const std::string_view> commands)
@@ -242,11 +265,15 @@ Index::Search Index::search(std::span<const std::string> words) const {
   for (const Entry& each : rows_) candidates.push_back(candidate_of(each, {}));
   Search result;
   std::string phrase;
+  std::size_t words_sought = 0;
   for (const std::string& word : words) {
     const std::string plain = searchable(word);
     phrase += plain;
     if (is_filler(plain) && words.size() > 1) continue;
-    if (plain.empty() || !add_word(candidates, stems_for(plain))) result.unknown.push_back(word);
+    ++words_sought;
+    const auto stems = plain.empty() ? std::vector<std::string>() : stems_for(plain);
+    if (!add_word(candidates, stems)) result.unknown.push_back(word);
+    result.stems.insert(result.stems.end(), stems.begin(), stems.end());
   }
   // So many words in a row are most often a message that somebody has pasted.
   constexpr std::size_t kPhraseWordsMin = 3;
@@ -259,6 +286,7 @@ Index::Search Index::search(std::span<const std::string> words) const {
   for (const Candidate& each : candidates) {
     if (each.words_found == 0 || each.words_found < candidates.front().words_found) break;
     result.found.push_back(each.entry);
+    result.complete = each.words_found == words_sought;
   }
   return result;
 }
@@ -288,6 +316,41 @@ std::string Index::address(const Entry& entry) const {
 
 std::string_view Index::title(const Page& page) const {
   return std::ranges::find(sections_, &page, &Entry::page)->heading;
+}
+
+std::vector<std::string> words_to_look_up(std::span<const std::string> texts) {
+  std::vector<std::string> words;
+  for (const std::string& text : texts) {
+    for (const auto word : std::views::split(text, ' ')) {
+      if (!word.empty()) words.emplace_back(word.begin(), word.end());
+    }
+  }
+  return words;
+}
+
+std::vector<std::string> excerpt_of(const Entry& entry, std::span<const std::string> stems) {
+  constexpr std::size_t kWordsBefore = 10;
+  constexpr std::size_t kWordsShown = 36;
+  const std::string text = plain_text_of(entry);
+  const std::vector<std::string> words = words_to_look_up({&text, 1});
+  const auto matches = [stems](const std::string& word) {
+    const std::string plain = searchable(word);
+    return std::ranges::any_of(stems, [&](const auto& stem) { return plain.contains(stem); });
+  };
+  const auto first = static_cast<std::size_t>(std::ranges::find_if(words, matches) - words.begin());
+  const std::size_t begin = first == words.size() ? 0 : first - std::min(first, kWordsBefore);
+  const std::size_t end = std::min(begin + kWordsShown, words.size());
+  std::vector<std::string> parts{begin > 0 ? "… " : ""};
+  for (std::size_t at = begin; at < end; ++at) {
+    if (at > begin) parts.back() += ' ';
+    if (matches(words[at])) {
+      parts.insert(parts.end(), {words[at], std::string()});
+    } else {
+      parts.back() += words[at];
+    }
+  }
+  if (end < words.size()) parts.back() += " …";
+  return parts;
 }
 
 }  // namespace moldau::manual

@@ -40,6 +40,8 @@ class Index {
   struct Search {
     std::vector<const Entry*> found;   // the best first
     std::vector<std::string> unknown;  // the words that the manual does not have
+    std::vector<std::string> stems;    // of the words and their synonyms, for excerpt_of()
+    bool complete = false;             // the found entries have all of the words
   };
   [[nodiscard]] Search search(std::span<const std::string> words) const;
   // The name of a page or row, or else the word of a heading, that is nearest to a mistyped one.
@@ -57,5 +59,13 @@ class Index {
   std::vector<Entry> rows_;
   std::vector<std::string_view> commands_;
 };
+
+// Splits at blanks: an argument in quotes, or the text of a search field, may have several words.
+[[nodiscard]] std::vector<std::string> words_to_look_up(std::span<const std::string> texts);
+
+// The entry's plain text around the first word that has one of the stems. Every second part is such
+// a word.
+[[nodiscard]] std::vector<std::string> excerpt_of(const Entry& entry,
+                                                  std::span<const std::string> stems);
 
 }  // namespace moldau::manual

@@ -47,6 +47,31 @@ TEST(ManualTest, ASectionComesWithThoseBelowIt) {
   EXPECT_EQ(shown("using/disks"), "none");
 }
 
+TEST(ManualTest, ASearchSaysWhetherOneEntryHasAllWords) {
+  const Index index(kPages, kCommands);
+  const auto is_complete = [&index](const std::string& text) {
+    return index.search(words_to_look_up({&text, 1})).complete;
+  };
+  EXPECT_TRUE(is_complete("my  disk is full"));
+  EXPECT_FALSE(is_complete("lagging restore"));
+  EXPECT_FALSE(is_complete("disk zzyzx"));
+}
+
+TEST(ManualTest, AnExcerptIsPlainTextWhoseEverySecondPartMatches) {
+  using Parts = std::vector<std::string>;
+  const Index index(kPages, kCommands);
+  const auto excerpt = [&index](const Entry* entry, const std::string& word) {
+    return excerpt_of(*entry, index.search({&word, 1}).stems);
+  };
+  EXPECT_EQ(excerpt(index.section("disks"), "broker"),
+            (Parts{"A ", "node", " syncs. See sizes and [a](b)."}));
+  EXPECT_EQ(excerpt(index.rows("free").front(), "byte"),
+            (Parts{"disk_free{dir}, free · gauge · ", "Bytes", " that are left."}));
+  const Entry* steps = index.section("disks#a-full-disk");
+  EXPECT_TRUE(excerpt(steps, "zzyzx").front().starts_with("Never remove segments"));
+  EXPECT_TRUE(excerpt(steps, "wait").front().starts_with("… "));
+}
+
 TEST(ManualTest, ALinkAvoidsTheNameOfACommand) {
   EXPECT_TRUE(shown("disks").starts_with(
       "# Disks\n\nA node syncs. See sizes (`moldau help operating/cluster`) and `[a](b)`.\n"));

@@ -10,9 +10,11 @@
 #include "manual/pages.h"
 #include "rt/scope.h"
 #include "rt/sleep.h"
+#include "rt/work.h"
 #include "survey/settings_rules.h"
 #include "web/internal/assets.h"
 #include "web/internal/door.h"
+#include "web/internal/manual_search.h"
 #include "web/internal/views.h"
 
 namespace moldau::web {
@@ -90,12 +92,14 @@ struct Web {
       : options(std::move(given)),
         door(options.node_id),
         looks(loop, kLooksMax, kLooksMax - 1),
-        scans(loop, kScansMax, kScansMax) {}
+        scans(loop, kScansMax, kScansMax),
+        manual_searches(loop) {}
 
   WebOptions options;
   Door door;
   rt::Turns looks;
   rt::Turns scans;
+  rt::Turns manual_searches;  // one at a time, since each builds an index of its own
 };
 
 Response guarded(Response response, std::string_view caching = "no-store") {
@@ -369,6 +373,24 @@ Outcome manual_response(const Exchange& exchange, std::string_view path) {
       {.name = path, .content_type = "text/plain; charset=utf-8", .etag = etag, .bytes = text});
 }
 
+// Unlike the manual's pages, a search costs CPU and so needs the login. It is no row of kApiRows,
+// because a node that is only a controller serves it too.
+rt::Task<Outcome> serve_manual_search(Web* web, Exchange* exchange) {
+  CO_TRY(co_await web->door.admit(exchange));
+  std::string text;
+  for (const auto& [name, value] : console::query_pairs(exchange->request().target)) {
+    if (name == "search") text = value;
+  }
+  if (text.size() > kManualSearchBytesMax) {
+    co_return refusal(400, "The search has more than " + std::to_string(kManualSearchBytesMax) +
+                               " bytes. Search for a few of its words.");
+  }
+  const auto turn = co_await web->manual_searches.take(exchange->token());
+  if (!turn) co_return refusal(client::Cluster::stopped());
+  co_return json_response(co_await rt::run_work(
+      exchange->loop(), [text = std::move(text)] { return search_manual(text); }));
+}
+
 // The pages hold no data, and the login is one of them: everybody gets them.
 rt::Task<Outcome> serve_file(Web*, Exchange* exchange) {
   const std::string_view path = console::target_path(exchange->request().target);
@@ -414,6 +436,7 @@ void add_routes(console::Console& console, rt::Loop& loop, WebOptions options) {
                  }});
   }
   add("GET", "/v1/events", serve_events);
+  add("GET", "/v1/manual", serve_manual_search);
   for (const char* method : {"GET", "POST", "DELETE"}) add(method, "/v1/session", serve_session);
   add("GET", "/{path...}", serve_file);
 }

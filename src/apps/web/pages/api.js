@@ -59,6 +59,8 @@ const pathIn = (list) => (name, rest = "") => (/^\.{0,2}$/.test(name)
 export const [groupPath, subjectPath, userPath] = ["groups", "subjects", "users"].map(pathIn);
 // Of a section as messages and findings cite it: "docs/operating/disks.md#a-full-disk".
 export const manualPath = (cited) => `/manual/${cited.replace(/^docs\/|\.md(?=#|$)/g, "")}`.replace(/^\/manual\/README\b/, "/manual");
+// Of the row of a setting, a metric or a finding. A metric's labels are no part of its name.
+export const rowAnchor = (name) => `row-${name.split(/[{ ]/)[0]}`;
 
 const NO_RESPONSE = { status: 0, message: "This node does not respond." };
 

@@ -1,11 +1,10 @@
 // The manual: a page with its headings, or what a search has found. The reader of Markdown and the
 // pages are fetched when they are first needed.
 import { useEffect, useLayoutEffect, useRef, useState } from "./hooks.js";
-import { manualPath, narrow, request } from "./api.js";
+import { manualPath, narrow, request, rowAnchor, withQuery } from "./api.js";
 import * as format from "./format.js";
 import { Card, Empty, Heading, Search, View, html } from "./ui.js";
 
-const RESULTS_MAX = 30;
 const files = new Map();
 
 // What has failed is tried again the next time.
@@ -33,10 +32,7 @@ async function pageOfAddress(pathname) {
   return pageAt(path);
 }
 
-async function searchFor(text) {
-  const [paths, { search }] = await Promise.all([allPaths(), import("./manual-search.js")]);
-  return search(await Promise.all(paths.map(pageAt)), text);
-}
+const searchFor = (search) => request(withQuery("/v1/manual", { search }));
 
 // {data, error} of load(argument). The last data stays until there is new, so results do not blink.
 function useLoaded(load, argument) {
@@ -50,16 +46,17 @@ function useLoaded(load, argument) {
 }
 
 function Results({ text }) {
-  return html`<${Card}><${View} of=${useLoaded(searchFor, text)}>${({ found, complete }) => (found.length === 0
+  const view = useLoaded(searchFor, text);
+  return html`<${Card}><${View} of=${view}>${({ total, complete, items }) => (total === 0
     ? html`<div role="status"><${Empty} icon="search" title="Nothing matches"><p>No section has any of these words.</p><//></div>` : html`
     <p class="tools muted" role="status">
-      ${format.counted(found.length, "section has", "sections have")} ${complete ? "these words" : "some of these words"}.
-      ${found.length > RESULTS_MAX && ` Here are the best ${RESULTS_MAX}.`}
+      ${format.counted(total, "section has", "sections have")} ${complete ? "these words" : "some of these words"}.
+      ${total > items.length && ` Here are the best ${items.length}.`}
     </p>
-    <ul class="results" aria-label="Results">${found.slice(0, RESULTS_MAX).map(({ section, excerpt }) => html`
+    <ul class="results" aria-label="Results">${items.map(({ manual, title, heading, name, excerpt }) => html`
       <li>
-        <a href=${section.address}>${section.title}${section.heading && `: ${section.heading}`}</a>
-        <p class="muted">${excerpt().map((part, index) => (index % 2 ? html`<mark>${part}</mark>` : part))}</p>
+        <a href=${manualPath(name ? `${manual}#${rowAnchor(name)}` : manual)}>${title}${(name ?? heading) && `: ${name ?? heading}`}</a>
+        <p class="muted">${excerpt.map((part, index) => (index % 2 ? html`<mark>${part}</mark>` : part))}</p>
       </li>`)}
     </ul>`)}<//><//>`;
 }

@@ -1,7 +1,7 @@
 // Reads a page of the manual. Only the lexer of marked is used: its tokens become nodes, and what
 // looks like markup stays text.
 import { Lexer } from "./marked.js";
-import { manualPath, narrow } from "./api.js";
+import { manualPath, narrow, rowAnchor } from "./api.js";
 import { Copy, html } from "./ui.js";
 
 // A cell with more characters than this has sentences.
@@ -11,15 +11,7 @@ const isComment = (token) => token.type === "html" && token.text.startsWith("<!-
 // The binary has no pictures.
 const isShown = (token) => !["space", "def", "image"].includes(token.type) && !isComment(token)
   && (token.type !== "paragraph" || token.tokens.some(isShown));
-const textOf = (tokens) => tokens.filter(isShown).map(plain).join("");
-const rowText = (cells) => cells.map((cell) => textOf(cell.tokens)).join(" · ");
-
-function plain(token) {
-  if (token.type === "table") return token.rows.map(rowText).join(" · ");
-  const blocks = token.items ?? (["list_item", "blockquote"].includes(token.type) && token.tokens);
-  if (blocks) return blocks.filter(isShown).map(plain).join(" ");
-  return token.tokens ? textOf(token.tokens) : token.text ?? " ";
-}
+const textOf = (tokens) => tokens.filter(isShown).map((token) => (token.tokens ? textOf(token.tokens) : token.text ?? " ")).join("");
 
 // Nothing for a file that is not a page of the manual.
 function addressOf(href, { path, paths }) {
@@ -77,49 +69,36 @@ function nodeOf(token, page) {
 
 const nodesOf = (tokens, page) => tokens.filter(isShown).map((token) => nodeOf(token, page));
 
-// Cuts a page at its headings, and gives them anchors as GitHub does. In the reference, a row that
-// begins with a name in backticks is a section too: a setting, a metric or a finding.
-function sectionsOf(path, tokens) {
-  const title = textOf(tokens[0].tokens);
-  const sections = [];
+// Gives headings their anchors as GitHub does. In the reference, a row that begins with a name in
+// backticks gets one too: a setting, a metric or a finding.
+function addAnchors(path, tokens) {
   const seen = new Map();
-  const add = (name, fields) => {
+  const unique = (name) => {
     const before = seen.get(name) ?? 0;
     seen.set(name, before + 1);
-    const anchor = before ? `${name}-${before}` : name;
-    const address = manualPath(fields.level === 1 ? path : `${path}#${anchor}`);
-    sections.push({ path, title, anchor, address, text: "", ...fields });
-    return sections.at(-1);
+    return before ? `${name}-${before}` : name;
   };
-  let open;
-  for (const token of tokens.filter(isShown)) {
+  for (const token of tokens) {
     if (token.type === "heading") {
-      const heading = textOf(token.tokens);
-      const name = heading.toLowerCase().replace(/[^\p{L}\p{N}_ -]/gu, "").replaceAll(" ", "-");
-      open = add(name, { level: token.depth, heading: token.depth > 1 ? heading : "" });
-      token.anchor = open.anchor;
+      token.anchor = unique(textOf(token.tokens).toLowerCase().replace(/[^\p{L}\p{N}_ -]/gu, "").replaceAll(" ", "-"));
     } else if (token.type === "table" && /^reference\/(?!commands)/.test(path)) {
       for (const row of token.rows) {
         const [first] = row[0].tokens;
-        if (first?.type !== "codespan") open.text += `${rowText(row)} · `;
-        else row.anchor = add(`row-${first.text.split(/[{ ]/)[0]}`, { heading: textOf(row[0].tokens), text: rowText(row.slice(1)) }).anchor;
+        if (first?.type === "codespan") row.anchor = unique(rowAnchor(first.text));
       }
-    } else {
-      open.text += `${plain(token)} `;
     }
   }
-  return sections;
 }
 
 // `paths` are those of all pages. A page begins with its title.
 export function readPage(path, text, paths) {
   const tokens = Lexer.lex(text).filter(isShown);
-  const sections = sectionsOf(path, tokens);
+  addAnchors(path, tokens);
   let nodes;
   return {
-    title: sections[0].title,
-    sections,
-    headings: sections.filter(({ level }) => level === 2 || level === 3),
+    title: textOf(tokens[0].tokens),
+    headings: tokens.filter(({ type, depth }) => type === "heading" && (depth === 2 || depth === 3))
+      .map((token) => ({ address: manualPath(`${path}#${token.anchor}`), heading: textOf(token.tokens), level: token.depth })),
     nodes: () => (nodes ??= nodesOf(tokens.slice(1), { path, paths })),
   };
 }
