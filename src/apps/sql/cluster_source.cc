@@ -9,19 +9,16 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "client/admin.h"
+#include "client/attempts.h"
 #include "client/consumer.h"
-#include "client/last_reason.h"
 #include "client/settings_admin.h"
 #include "sql/internal/log_watch.h"
+#include "wire/special_values.h"
 
 namespace moldau::sql {
 namespace {
 
 using client::ClientResult;
-
-// What ListOffsets takes in place of a time.
-constexpr base::Timestamp kAskEnd{-1};
-constexpr base::Timestamp kAskStart{-2};
 
 // A chunk ends with the batch that reaches one of these.
 constexpr std::size_t kChunkRows = 2048;
@@ -228,18 +225,16 @@ rt::Task<ClientResult<Extent>> ClusterSource::watch(base::TopicName topic) {
   client::Cluster* cluster = client_->cluster();
   std::unique_ptr<internal::LogWatch>& log = watches_[topic];
   if (log == nullptr) log = std::make_unique<internal::LogWatch>(*cluster);
-  const base::Instant deadline = cluster->loop().now() + cluster->options().patience;
-  client::LastReason reason;
-  for (client::Backoff delays = cluster->backoff();;) {
-    client::TopicInfo info = CO_TRY(reason.track(co_await same_topic(topic)));
-    ClientResult<Extent> extent = reason.track(co_await log->look(std::move(info)));
+  for (client::Attempts attempts(*cluster, cluster->patience_deadline());;) {
+    client::TopicInfo info = CO_TRY(attempts.track(co_await same_topic(topic)));
+    ClientResult<Extent> extent = attempts.track(co_await log->look(std::move(info)));
     if (extent) {
       CO_TRY(co_await same_topic(topic));
       co_return extent;
     }
     cluster->mark_stale(topic);
     if (!client::Cluster::worth_retrying(extent.error()) || client_->cancel_requested() ||
-        !co_await cluster->pause(delays.next(cluster->loop().rng()), deadline)) {
+        !co_await attempts.pause()) {
       co_return extent;
     }
   }
@@ -255,11 +250,11 @@ Result<std::vector<base::TopicName>> ClusterSource::topics() {
 }
 
 Result<Offsets> ClusterSource::starts(const base::TopicName& topic) {
-  return client_->call(list_offsets(topic, kAskStart));
+  return client_->call(list_offsets(topic, wire::kEarliestTimestamp));
 }
 
 Result<Offsets> ClusterSource::ends(const base::TopicName& topic) {
-  return client_->call(list_offsets(topic, kAskEnd));
+  return client_->call(list_offsets(topic, wire::kLatestTimestamp));
 }
 
 Result<Extent> ClusterSource::extent(const base::TopicName& topic) {
@@ -269,7 +264,7 @@ Result<Extent> ClusterSource::extent(const base::TopicName& topic) {
 }
 
 Result<Offsets> ClusterSource::high_watermarks(const base::TopicName& topic) {
-  return client_->call(list_offsets(topic, kAskEnd, false));
+  return client_->call(list_offsets(topic, wire::kLatestTimestamp, false));
 }
 
 Result<Offsets> ClusterSource::offsets_at(const base::TopicName& topic, base::Timestamp time) {

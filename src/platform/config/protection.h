@@ -19,6 +19,12 @@ namespace moldau::config {
 inline constexpr std::string_view kHoldsKey = "moldau.retention.holds";
 inline constexpr std::string_view kMinRetentionKey = "moldau.retention.min.ms";
 inline constexpr std::string_view kRetentionLockKey = "moldau.retention.lock";
+// Each refusal by a topic's protection has this in its message. Only that text reaches the broker
+// that audits the refusal.
+inline constexpr std::string_view kProtectionKeyPrefix = "moldau.retention.";
+static_assert(kHoldsKey.starts_with(kProtectionKeyPrefix) &&
+              kMinRetentionKey.starts_with(kProtectionKeyPrefix) &&
+              kRetentionLockKey.starts_with(kProtectionKeyPrefix));
 
 [[nodiscard]] constexpr bool is_protection_key(std::string_view key) {
   return key == kHoldsKey || key == kMinRetentionKey || key == kRetentionLockKey;

@@ -3,9 +3,8 @@
 #include <algorithm>
 #include <map>
 
-#include "client/internal/offset_lookup.h"
 #include "client/internal/refusal.h"
-#include "client/last_reason.h"
+#include "client/list_offsets.h"
 #include "wire/create_partitions_request.h"
 #include "wire/create_partitions_response.h"
 #include "wire/create_topics_request.h"
@@ -17,8 +16,6 @@
 #include "wire/describe_cluster_request.h"
 #include "wire/describe_log_dirs_request.h"
 #include "wire/describe_quorum_request.h"
-#include "wire/list_offsets_request.h"
-#include "wire/list_offsets_response.h"
 #include "wire/metadata_request.h"
 
 namespace moldau::client {
@@ -52,15 +49,11 @@ bool lost_controller(const Results& results) {
 template <class Response, class Request, class Results>
 rt::Task<ClientResult<Response>> ask_controller(Cluster* cluster, Request request,
                                                 Results Response::* results) {
-  const base::Instant deadline = cluster->default_deadline();
-  Backoff delays = cluster->backoff();
-  for (LastReason reason;;) {
-    auto answer = CO_TRY(reason.track(co_await cluster->call_any<Response>(request, deadline)));
-    if (!lost_controller(answer.*results) ||
-        !co_await cluster->pause(delays.next(cluster->loop().rng()), deadline)) {
-      co_return answer;
-    }
-    reason.note(wire::to_string(wire::ErrorCode::kNotController));
+  for (Attempts attempts(*cluster);;) {
+    auto answer =
+        CO_TRY(attempts.track(co_await cluster->call_any<Response>(request, attempts.deadline())));
+    if (!lost_controller(answer.*results) || !co_await attempts.pause()) co_return answer;
+    attempts.note(wire::to_string(wire::ErrorCode::kNotController));
   }
 }
 
@@ -78,14 +71,9 @@ ClientResult<base::Offset> start_of(
   return std::unexpected(refusal(id.to_string(), said.error_code));
 }
 
-ClientResult<std::optional<base::Offset>> offset_of(
-    const base::TopicName& topic,
-    const wire::ListOffsetsResponse::ListOffsetsPartitionResponse& said) {
-  if (said.error_code != wire::ErrorCode::kNone) {
-    const base::TopicPartition id{.topic = topic, .partition = said.partition_index};
-    return std::unexpected(refusal(id.to_string(), said.error_code));
-  }
-  return said.offset.value() >= 0 ? std::optional(said.offset) : std::nullopt;
+ClientResult<std::optional<base::Offset>> offset_of(const ClientResult<ListedOffset>& listed) {
+  if (!listed) return std::unexpected(listed.error());
+  return listed->offset.value() >= 0 ? std::optional(listed->offset) : std::nullopt;
 }
 
 // The leader that the metadata named is gone or not ready. A partition that is known to have no
@@ -220,11 +208,10 @@ rt::Task<bool> Admin::await_metadata(std::vector<base::TopicName> names, Metadat
   co_return in_time;
 }
 
-rt::Task<bool> Admin::find_leaders_again(TopicInfo* topic, Backoff* delays,
-                                         base::Instant deadline) {
-  if (!co_await cluster_->pause(delays->next(cluster_->loop().rng()), deadline)) co_return false;
+rt::Task<bool> Admin::find_leaders_again(TopicInfo* topic, Attempts* attempts) {
+  if (!co_await attempts->pause()) co_return false;
   std::vector<base::TopicName> names{topic->name};
-  if (!co_await cluster_->refresh(std::move(names), deadline)) co_return false;
+  if (!co_await cluster_->refresh(std::move(names), attempts->deadline())) co_return false;
   const TopicInfo* now = cluster_->cached_topic(topic->name);
   if (now == nullptr || now->id != topic->id) co_return false;
   for (std::size_t i = 0; i < std::min(topic->partitions.size(), now->partitions.size()); ++i) {
@@ -235,12 +222,10 @@ rt::Task<bool> Admin::find_leaders_again(TopicInfo* topic, Backoff* delays,
 
 rt::Task<std::vector<ClientResult<std::optional<base::Offset>>>> Admin::offsets_at(
     TopicInfo topic, base::Timestamp timestamp, bool read_committed) {
-  const base::Instant deadline = cluster_->loop().now() + cluster_->options().patience;
-  Backoff delays = cluster_->backoff();
-  for (;;) {
+  for (Attempts attempts(*cluster_, cluster_->patience_deadline());;) {
     Offsets offsets = co_await offsets_once(topic, timestamp, read_committed);
     const bool again = std::ranges::any_of(offsets, &leader_moved<std::optional<base::Offset>>);
-    if (!again || !co_await find_leaders_again(&topic, &delays, deadline)) co_return offsets;
+    if (!again || !co_await find_leaders_again(&topic, &attempts)) co_return offsets;
   }
 }
 
@@ -250,7 +235,7 @@ rt::Task<Admin::Offsets> Admin::offsets_once(TopicInfo topic, base::Timestamp ti
   std::vector<Result> offsets(
       topic.partitions.size(),
       fail(ClientErrorKind::kMalformed, "ListOffsets: a partition is not in the answer"));
-  std::map<base::BrokerId, wire::ListOffsetsRequest> requests;  // by leader
+  QueriesByLeader queries;
   for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
     const base::TopicPartition id{.topic = topic.name,
                                   .partition = base::PartitionIndex(static_cast<std::int32_t>(i))};
@@ -259,28 +244,16 @@ rt::Task<Admin::Offsets> Admin::offsets_once(TopicInfo topic, base::Timestamp ti
       offsets[i] = fail(wire::ErrorCode::kLeaderNotAvailable, id.to_string() + " has no leader");
       continue;
     }
-    wire::ListOffsetsRequest& request = requests[leader];
-    request.replica_id = base::kNoBroker;
-    request.isolation_level = read_committed ? 1 : 0;
-    if (request.topics.empty()) request.topics.push_back({.name = topic.name});
-    request.topics[0].partitions.push_back(
-        {.partition_index = id.partition, .timestamp = timestamp});
+    queries[leader].push_back({.partition = id, .timestamp = timestamp});
   }
-  for (const auto& [leader, request] : requests) {
-    const auto answer = co_await cluster_->call_broker<wire::ListOffsetsResponse>(
-        leader, request, internal::kListOffsetsVersionMax);
-    if (!answer) {
-      for (const auto& asked : request.topics[0].partitions) {
-        offsets[static_cast<std::size_t>(asked.partition_index.value())] =
-            std::unexpected(answer.error());
-      }
-      continue;
-    }
-    for (const auto& said : answer->topics) {
-      for (const auto& partition : said.partitions) {
-        const auto index = static_cast<std::size_t>(partition.partition_index.value());
-        if (index >= offsets.size()) continue;
-        offsets[index] = offset_of(said.name, partition);
+  for (const auto& [leader, led] : queries) {
+    const auto listed = co_await list_offsets(cluster_, leader, led, read_committed);
+    for (const OffsetQuery& query : led) {
+      Result& offset = offsets[static_cast<std::size_t>(query.partition.partition.value())];
+      if (!listed) {
+        offset = std::unexpected(listed.error());
+      } else if (listed->contains(query.partition)) {
+        offset = offset_of(listed->at(query.partition));
       }
     }
   }
@@ -288,8 +261,8 @@ rt::Task<Admin::Offsets> Admin::offsets_once(TopicInfo topic, base::Timestamp ti
 }
 
 rt::Task<std::vector<ClientResult<OffsetRange>>> Admin::offsets(TopicInfo topic) {
-  const auto earliest = co_await offsets_at(topic, internal::kEarliestTimestamp);
-  const auto latest = co_await offsets_at(topic, internal::kLatestTimestamp);
+  const auto earliest = co_await offsets_at(topic, wire::kEarliestTimestamp);
+  const auto latest = co_await offsets_at(topic, wire::kLatestTimestamp);
   std::vector<ClientResult<OffsetRange>> ranges;
   for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
     if (!earliest[i] || !latest[i]) {
@@ -306,15 +279,14 @@ rt::Task<std::vector<ClientResult<OffsetRange>>> Admin::offsets(TopicInfo topic)
 
 rt::Task<Admin::LogStarts> Admin::delete_records(
     TopicInfo topic, std::map<base::PartitionIndex, base::Offset> before) {
-  const base::Instant deadline = cluster_->loop().now() + cluster_->options().patience;
-  Backoff delays = cluster_->backoff();
+  Attempts attempts(*cluster_, cluster_->patience_deadline());
   LogStarts starts;
   do {
     for (auto& [partition, start] : co_await delete_records_once(topic, before)) {
       if (!leader_moved(start)) before.erase(partition);
       starts[partition] = std::move(start);
     }
-  } while (!before.empty() && co_await find_leaders_again(&topic, &delays, deadline));
+  } while (!before.empty() && co_await find_leaders_again(&topic, &attempts));
   co_return starts;
 }
 

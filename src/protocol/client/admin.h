@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "client/attempts.h"
 #include "client/client_error.h"
 #include "client/cluster.h"
 #include "rt/task.h"
@@ -110,7 +111,7 @@ class Admin {
   rt::Task<LogStarts> delete_records_once(TopicInfo topic,
                                           std::map<base::PartitionIndex, base::Offset> before);
   // Pauses, and then reads the topic's leaders anew. False when the deadline is over.
-  rt::Task<bool> find_leaders_again(TopicInfo* topic, Backoff* delays, base::Instant deadline);
+  rt::Task<bool> find_leaders_again(TopicInfo* topic, Attempts* attempts);
 
   Cluster* cluster_;
 };

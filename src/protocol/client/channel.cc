@@ -161,6 +161,7 @@ rt::Task<Channel::Connected> Channel::connect(rt::Loop& loop, rt::Endpoint endpo
                           : ClientErrorKind::kConnection;
     auto failed = fail(
         kind, "cannot connect to " + endpoint.to_string() + ": " + connection.error().to_string());
+    failed.error().connect_failed = true;
     failed.error().refused = connection.error().code == rt::IoErrorCode::kRefused;
     co_return failed;
   }

@@ -27,7 +27,8 @@ struct ClientError {
   ClientErrorKind kind = ClientErrorKind::kConnection;
   wire::ErrorCode code = wire::ErrorCode::kNone;  // for kBroker
   std::string message;
-  bool refused = false;  // for kConnection: the host says that nothing listens on the port
+  bool connect_failed = false;  // for kConnection: no TCP connection was made
+  bool refused = false;         // for kConnection: the host says that nothing listens on the port
 };
 
 template <class T>

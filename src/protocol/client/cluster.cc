@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "client/last_reason.h"
+#include "client/attempts.h"
 #include "rt/sleep.h"
 #include "wire/balancing_tags.h"
 #include "wire/metadata_request.h"
@@ -150,17 +150,16 @@ rt::Task<ClientResult<wire::ErrorCode>> Cluster::ask_topic(base::TopicName name,
 
 rt::Task<ClientResult<TopicInfo>> Cluster::topic(base::TopicName name) {
   if (const TopicInfo* fresh = fresh_topic(name)) co_return *fresh;
-  const base::Instant deadline = default_deadline();
-  const base::Instant patience_ends = loop_->now() + options_.patience;
-  Backoff delays = backoff();
-  for (LastReason reason;;) {
-    const wire::ErrorCode code = CO_TRY(reason.track(co_await ask_topic(name, deadline)));
+  const base::Instant patience_ends = patience_deadline();
+  for (Attempts attempts(*this);;) {
+    const wire::ErrorCode code =
+        CO_TRY(attempts.track(co_await ask_topic(name, attempts.deadline())));
     if (code == wire::ErrorCode::kNone) {
       const TopicInfo* info = cached_topic(name);
       if (info != nullptr) co_return *info;
     }
     const bool wait = code == wire::ErrorCode::kNone || wire::is_retriable(code);
-    if (!wait || !co_await pause(delays.next(loop_->rng()), std::min(deadline, patience_ends))) {
+    if (!wait || !co_await attempts.pause(patience_ends)) {
       if (closing()) co_return std::unexpected(stopped());
       const bool unknown = code == wire::ErrorCode::kUnknownTopicOrPartition;
       co_return fail(code,
@@ -168,7 +167,7 @@ rt::Task<ClientResult<TopicInfo>> Cluster::topic(base::TopicName name) {
                          (unknown ? "; create it first: moldau topic create " + name.value() : ""));
     }
     if (code != wire::ErrorCode::kNone)
-      reason.note("topic " + name.value() + ": " + wire::to_string(code));
+      attempts.note("topic " + name.value() + ": " + wire::to_string(code));
   }
 }
 
@@ -324,9 +323,8 @@ rt::Task<> Cluster::close() {
 rt::Task<ClientResult<void>> Cluster::call_any_untyped(CallMessages messages,
                                                        std::int16_t version_max,
                                                        base::Instant deadline) {
-  const base::Instant patience_ends = loop_->now() + options_.patience;
-  auto delays = backoff();
-  for (;;) {
+  const base::Instant patience_ends = patience_deadline();
+  for (Attempts attempts(*this, base::kNever);;) {
     if (closing()) co_return std::unexpected(stopped());
     ClientResult<void> result;
     const bool first = !reached_;
@@ -341,7 +339,7 @@ rt::Task<ClientResult<void>> Cluster::call_any_untyped(CallMessages messages,
     }
     if (result || !worth_retrying(result.error())) co_return result;
     const base::Instant end = reached_ ? deadline : std::min(deadline, patience_ends);
-    if (!co_await pause(delays.next(loop_->rng()), end)) co_return result;
+    if (!co_await attempts.pause(end)) co_return result;
   }
 }
 

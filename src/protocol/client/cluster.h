@@ -85,6 +85,7 @@ class Cluster {
   [[nodiscard]] base::Instant default_deadline() const {
     return loop_->now() + options_.call_timeout;
   }
+  [[nodiscard]] base::Instant patience_deadline() const { return loop_->now() + options_.patience; }
 
   // Asks the cluster what it is; topics as well when a list is given (an empty one asks for all).
   rt::Task<ClientResult<wire::MetadataResponse>> refresh(
@@ -105,6 +106,7 @@ class Cluster {
   // As ClusterOptions::create_topics, for the holder of a client that somebody else has made.
   void allow_topic_creation() { options_.create_topics = true; }
   [[nodiscard]] std::vector<BrokerInfo> brokers() const;
+  [[nodiscard]] bool knows(base::BrokerId id) const { return nodes_.contains(id); }
   [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
 
   // An open channel to this broker; connects if need be. One attempt.
@@ -119,6 +121,10 @@ class Cluster {
   template <class Response, class Request>
   rt::Task<ClientResult<Response>> call_broker(base::BrokerId id, Request request,
                                                std::int16_t version_max = Request::kStableVersion);
+  // The broker that `request.broker_id` names, once. Behind one address the client may not see that
+  // broker. Then the request goes to any broker, which passes it on.
+  template <class Response, class Request>
+  rt::Task<ClientResult<Response>> call_named(Request request);
 
   // False when stopped, or when the deadline is over.
   rt::Task<bool> pause(base::Duration delay, base::Instant deadline);
@@ -181,6 +187,13 @@ rt::Task<ClientResult<Response>> Cluster::call_broker(base::BrokerId id, Request
   Response response;
   CO_TRY(co_await call_broker_untyped(id, CallMessages(&request, &response), version_max));
   co_return response;
+}
+
+template <class Response, class Request>
+rt::Task<ClientResult<Response>> Cluster::call_named(Request request) {
+  const base::BrokerId id = request.broker_id;
+  const auto open_channel = CO_TRY(co_await (knows(id) ? channel(id) : any_channel()));
+  co_return co_await open_channel->template call<Response>(std::move(request));
 }
 
 }  // namespace moldau::client

@@ -2,16 +2,12 @@
 
 #include <algorithm>
 
-#include "client/internal/offset_lookup.h"
-#include "client/last_reason.h"
+#include "client/attempts.h"
+#include "client/list_offsets.h"
 #include "record/control.h"
-#include "wire/list_offsets_request.h"
-#include "wire/list_offsets_response.h"
 
 namespace moldau::client {
 namespace {
-
-constexpr base::BrokerId kConsumerReplicaId{-1};
 
 ClientError corrupt(const base::TopicPartition& partition, base::Offset offset,
                     const record::Fault& fault) {
@@ -37,10 +33,8 @@ Consumer::Consumer(Cluster& cluster, ConsumerOptions options)
 
 rt::Task<ClientResult<base::Offset>> Consumer::offset_at(base::TopicPartition partition,
                                                          base::Timestamp timestamp) {
-  const base::Instant deadline = cluster_->default_deadline();
-  Backoff delays = cluster_->backoff();
-  for (LastReason reason;;) {
-    const TopicInfo info = CO_TRY(reason.track(co_await cluster_->topic(partition.topic)));
+  for (Attempts attempts(*cluster_);;) {
+    const TopicInfo info = CO_TRY(attempts.track(co_await cluster_->topic(partition.topic)));
     const auto index = static_cast<std::size_t>(partition.partition.value());
     if (partition.partition.value() < 0 || index >= info.partitions.size()) {
       co_return fail(ClientErrorKind::kUsage, "topic " + partition.topic.value() + " has " +
@@ -48,32 +42,12 @@ rt::Task<ClientResult<base::Offset>> Consumer::offset_at(base::TopicPartition pa
                                                   " partitions; there is no " +
                                                   std::to_string(partition.partition.value()));
     }
-    wire::ListOffsetsRequest request;
-    request.replica_id = kConsumerReplicaId;
-    request.isolation_level = options_.read_committed ? 1 : 0;
-    request.topics.push_back({.name = partition.topic});
-    request.topics[0].partitions.push_back(
-        {.partition_index = partition.partition, .timestamp = timestamp});
-    const auto answer = co_await cluster_->call_broker<wire::ListOffsetsResponse>(
-        info.partitions[index].leader, std::move(request), internal::kListOffsetsVersionMax);
-    ClientError error;
-    if (!answer) {
-      error = answer.error();
-    } else if (answer->topics.size() != 1 || answer->topics[0].partitions.size() != 1) {
-      error = {.kind = ClientErrorKind::kMalformed, .message = "ListOffsets: no partition in it"};
-    } else {
-      const auto& said = answer->topics[0].partitions[0];
-      if (said.error_code == wire::ErrorCode::kNone) co_return said.offset;
-      error = {.kind = ClientErrorKind::kBroker,
-               .code = said.error_code,
-               .message = partition.to_string() + ": " + wire::to_string(said.error_code)};
-    }
-    error = reason.track(std::move(error));
-    if (!Cluster::worth_retrying(error)) co_return std::unexpected(error);
+    const auto offset = attempts.track(co_await list_offset(
+        cluster_, info.partitions[index].leader, {.partition = partition, .timestamp = timestamp},
+        options_.read_committed));
+    if (offset || !Cluster::worth_retrying(offset.error())) co_return offset;
     cluster_->mark_stale(partition.topic);
-    if (!co_await cluster_->pause(delays.next(loop_->rng()), deadline)) {
-      co_return std::unexpected(error);
-    }
+    if (!co_await attempts.pause()) co_return offset;
   }
 }
 
@@ -93,7 +67,7 @@ rt::Task<ClientResult<base::Offset>> Consumer::resolve(base::TopicPartition part
     case StartAt::Kind::kBeforeEnd:
       break;
   }
-  const base::Offset earliest = CO_TRY(co_await offset_at(partition, internal::kEarliestTimestamp));
+  const base::Offset earliest = CO_TRY(co_await offset_at(partition, wire::kEarliestTimestamp));
   if (start.kind == StartAt::Kind::kEarliest) co_return earliest;
   const std::int64_t count = std::min(start.value, end - earliest);
   co_return end - std::max<std::int64_t>(count, 0);
@@ -110,7 +84,7 @@ rt::Task<ClientResult<void>> Consumer::assign(base::TopicName topic,
   }
   for (const base::PartitionIndex index : partitions) {
     const base::TopicPartition id{.topic = topic, .partition = index};
-    const base::Offset end = CO_TRY(co_await offset_at(id, internal::kLatestTimestamp));
+    const base::Offset end = CO_TRY(co_await offset_at(id, wire::kLatestTimestamp));
     const base::Offset from = CO_TRY(co_await resolve(id, start, end));
     partitions_[id] = {.topic_id = info.id,
                        .fetch_from = from,
@@ -132,7 +106,7 @@ void Consumer::read_range(const base::TopicPartition& partition, base::Offset fr
 
 rt::Task<ClientResult<void>> Consumer::read_until(StartAt end) {
   for (const base::TopicPartition& id : assignment()) {
-    const base::Offset latest = CO_TRY(co_await offset_at(id, internal::kLatestTimestamp));
+    const base::Offset latest = CO_TRY(co_await offset_at(id, wire::kLatestTimestamp));
     const base::Offset limit = CO_TRY(co_await resolve(id, end, latest));
     partitions_[id].end = limit;
     partitions_[id].ends_there = true;

@@ -6,13 +6,12 @@
 #include "base/result.h"
 #include "client/consumer.h"
 #include "client/internal/fetch_error.h"
-#include "client/internal/offset_lookup.h"
 #include "wire/fetch_request.h"
+#include "wire/special_values.h"
 
 namespace moldau::client {
 namespace {
 
-constexpr std::int16_t kFetchVersionWithNames = 12;
 constexpr std::int32_t kNearPartitionBytes = 1 << 20;
 constexpr std::int16_t kFetchVersionWithEpochs = 12;
 // More elections than a new topic has had.
@@ -102,7 +101,8 @@ rt::Task<ClientResult<wire::FetchResponse>> Consumer::ask(base::BrokerId leader,
          .partition_max_bytes = partition_bytes});
   }
   co_return co_await channel->call<wire::FetchResponse>(
-      std::move(request), have_ids ? wire::FetchRequest::kStableVersion : kFetchVersionWithNames);
+      std::move(request),
+      have_ids ? wire::FetchRequest::kStableVersion : wire::kFetchByNameVersion);
 }
 
 rt::Task<> Consumer::fetch(base::BrokerId leader, Wanted wanted) {
@@ -253,8 +253,8 @@ void Consumer::take_error(const base::TopicPartition& id, Partition& partition,
 // Looks for the nearest offset that exists.
 rt::Task<> Consumer::reset(base::TopicPartition id, StartAt start) {
   const auto offset =
-      co_await offset_at(id, start.kind == StartAt::Kind::kEarliest ? internal::kEarliestTimestamp
-                                                                    : internal::kLatestTimestamp);
+      co_await offset_at(id, start.kind == StartAt::Kind::kEarliest ? wire::kEarliestTimestamp
+                                                                    : wire::kLatestTimestamp);
   Partition& partition = partitions_[id];
   partition.fetching = false;
   if (offset) {

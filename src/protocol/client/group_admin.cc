@@ -5,9 +5,9 @@
 #include <map>
 #include <utility>
 
+#include "client/attempts.h"
 #include "client/find_coordinator.h"
 #include "client/internal/refusal.h"
-#include "client/last_reason.h"
 #include "rt/call_all.h"
 #include "wire/alter_share_group_offsets_request.h"
 #include "wire/alter_share_group_offsets_response.h"
@@ -36,6 +36,7 @@
 #include "wire/share_tags.h"
 #include "wire/streams_group_describe_request.h"
 #include "wire/streams_group_describe_response.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::client {
 namespace {
@@ -219,57 +220,43 @@ std::vector<base::TopicPartition> partitions_of_tasks(const TaskLists& lists,
 }  // namespace
 
 rt::Task<ClientResult<base::BrokerId>> GroupAdmin::coordinator(base::GroupId group) {
-  const base::Instant deadline = cluster_->default_deadline();
-  Backoff delays = cluster_->backoff();
-  for (LastReason reason;;) {
-    const auto answer = CO_TRY(reason.track(co_await find_coordinator(
-        cluster_, CoordinatorOf::kGroup, std::vector(1, group.value()), deadline)));
+  for (Attempts attempts(*cluster_);;) {
+    const auto answer = CO_TRY(attempts.track(co_await find_coordinator(
+        cluster_, CoordinatorOf::kGroup, std::vector(1, group.value()), attempts.deadline())));
     if (answer.coordinators.size() != 1) {
       co_return fail(ClientErrorKind::kMalformed, "FindCoordinator: not one coordinator in it");
     }
     const auto& said = answer.coordinators[0];
     if (said.error_code == ErrorCode::kNone) {
       // The channel to a broker needs its address from the metadata.
-      CO_TRY(co_await cluster_->refresh(std::nullopt, deadline));
+      CO_TRY(co_await cluster_->refresh(std::nullopt, attempts.deadline()));
       co_return said.node_id;
     }
-    const ClientError error = internal::refusal(named(group), said.error_code, said.error_message);
-    reason.note(error.message);
-    if (!Cluster::worth_retrying(error) ||
-        !co_await cluster_->pause(delays.next(cluster_->loop().rng()), deadline)) {
-      co_return std::unexpected(error);
-    }
+    ClientResult<base::BrokerId> refused =
+        std::unexpected(internal::refusal(named(group), said.error_code, said.error_message));
+    if (!co_await attempts.again(&refused)) co_return refused;
   }
 }
 
 template <class Response, class Request>
 rt::Task<ClientResult<Response>> GroupAdmin::ask(base::GroupId group, Request request,
                                                  std::int16_t version_max) {
-  const base::Instant deadline = cluster_->default_deadline();
-  Backoff delays = cluster_->backoff();
-  for (LastReason reason;;) {
-    const base::BrokerId broker = CO_TRY(reason.track(co_await coordinator(group)));
+  for (Attempts attempts(*cluster_);;) {
+    const base::BrokerId broker = CO_TRY(attempts.track(co_await coordinator(group)));
     auto answer =
-        reason.track(co_await cluster_->call_broker<Response>(broker, request, version_max));
+        attempts.track(co_await cluster_->call_broker<Response>(broker, request, version_max));
     const ErrorCode code = answer ? first_error(*answer) : ErrorCode::kNone;
     const bool again = answer ? wire::is_retriable(code) : Cluster::worth_retrying(answer.error());
-    if (!again || !co_await cluster_->pause(delays.next(cluster_->loop().rng()), deadline)) {
-      co_return answer;
-    }
-    if (answer) reason.note(wire::to_string(code));
+    if (!again || !co_await attempts.pause()) co_return answer;
+    if (answer) attempts.note(wire::to_string(code));
   }
 }
 
 // A broker that has died stays in the metadata for a moment, and then its groups load elsewhere.
 rt::Task<ClientResult<std::vector<ListedGroup>>> GroupAdmin::list() {
-  const base::Instant deadline = cluster_->loop().now() + cluster_->options().patience;
-  Backoff delays = cluster_->backoff();
-  for (LastReason reason;;) {
-    auto groups = reason.track(co_await list_once());
-    if (groups || !Cluster::worth_retrying(groups.error()) || cluster_->brokers().empty() ||
-        !co_await cluster_->pause(delays.next(cluster_->loop().rng()), deadline)) {
-      co_return groups;
-    }
+  for (Attempts attempts(*cluster_, cluster_->patience_deadline());;) {
+    auto groups = co_await list_once();
+    if (cluster_->brokers().empty() || !co_await attempts.again(&groups)) co_return groups;
   }
 }
 
@@ -477,11 +464,9 @@ rt::Task<ClientResult<void>> GroupAdmin::set_share_starts(base::GroupId group,
   request.group_id = group;
   std::ranges::sort(offsets, {}, &CommittedOffset::partition);
   for (const CommittedOffset& each : offsets) {
-    if (request.topics.empty() || request.topics.back().topic_name != each.partition.topic) {
-      request.topics.push_back({.topic_name = each.partition.topic});
-    }
-    request.topics.back().partitions.push_back(
-        {.partition_index = each.partition.partition, .start_offset = each.offset});
+    wire::entry_of_topic(request.topics, each.partition.topic)
+        .partitions.push_back(
+            {.partition_index = each.partition.partition, .start_offset = each.offset});
   }
   const auto answer =
       CO_TRY(co_await ask<wire::AlterShareGroupOffsetsResponse>(group, std::move(request)));

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/result.h"
+#include "client/attempts.h"
 #include "client/internal/coordinator_link.h"
-#include "client/last_reason.h"
 #include "rt/sleep.h"
 #include "wire/consumer_protocol_assignment.h"
 #include "wire/heartbeat_request.h"
@@ -21,6 +21,7 @@
 #include "wire/reader.h"
 #include "wire/sync_group_request.h"
 #include "wire/sync_group_response.h"
+#include "wire/topic_entry.h"
 #include "wire/writer.h"
 
 namespace moldau::client {
@@ -94,10 +95,8 @@ wire::OffsetCommitRequest commit_request(std::vector<GroupOffset> offsets) {
   wire::OffsetCommitRequest request;
   std::ranges::sort(offsets, {}, &GroupOffset::partition);
   for (GroupOffset& one : offsets) {
-    if (request.topics.empty() || request.topics.back().name != one.partition.topic) {
-      request.topics.emplace_back().name = one.partition.topic;
-    }
-    auto& partition = request.topics.back().partitions.emplace_back();
+    auto& partition =
+        wire::entry_of_topic(request.topics, one.partition.topic).partitions.emplace_back();
     partition.partition_index = one.partition.partition;
     partition.committed_offset = one.offset;
     partition.committed_metadata = std::move(one.metadata);
@@ -217,22 +216,18 @@ rt::Task<ClientResult<void>> GroupMember::join(rt::StopToken token) {
     scope_.spawn(keep_place());
     scope_.spawn(watch_topics());
   }
-  base::Instant deadline = cluster_->default_deadline();
-  Backoff delays = cluster_->backoff();
-  LastReason reason;
+  Attempts attempts(*cluster_);
   while (!fenced_by_) {
-    const ClientResult<void> joined = reason.track(co_await join_once());
+    const ClientResult<void> joined = attempts.track(co_await join_once());
     if (joined) co_return joined;
     if (token.stop_requested()) co_return std::unexpected(Cluster::stopped());
     const ClientError& error = joined.error();
     if (error.kind == ClientErrorKind::kBroker) take(error.code);
     if (concerns_membership(error)) {
-      deadline = cluster_->default_deadline();
+      attempts.renew_deadline();
     } else if (!fenced_by_) {
       const bool again = Cluster::worth_retrying(error) && !scope_.stop_requested();
-      if (!again || !co_await cluster_->pause(delays.next(loop_->rng()), deadline)) {
-        co_return joined;
-      }
+      if (!again || !co_await attempts.pause()) co_return joined;
     }
   }
   co_return std::unexpected(*fenced_by_);
@@ -372,13 +367,11 @@ rt::Task<ClientResult<void>> GroupMember::commit(std::vector<GroupOffset> offset
 
 rt::Task<ClientResult<std::vector<GroupOffset>>> GroupMember::committed(
     std::vector<base::TopicPartition> partitions) {
-  const base::Instant deadline = cluster_->default_deadline();
-  Backoff delays = cluster_->backoff();
-  for (LastReason reason;;) {
-    auto answer = reason.track(co_await ask_committed(partitions));
+  for (Attempts attempts(*cluster_);;) {
+    auto answer = attempts.track(co_await ask_committed(partitions));
     if (answer || !Cluster::worth_retrying(answer.error())) co_return answer;
     if (answer.error().code == ErrorCode::kNotCoordinator) calls_->forget();
-    if (!co_await cluster_->pause(delays.next(loop_->rng()), deadline)) co_return answer;
+    if (!co_await attempts.pause()) co_return answer;
   }
 }
 

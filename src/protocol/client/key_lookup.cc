@@ -5,8 +5,8 @@
 #include <tuple>
 #include <utility>
 
+#include "client/attempts.h"
 #include "client/internal/refusal.h"
-#include "client/last_reason.h"
 #include "wire/look_up_keys_request.h"
 #include "wire/look_up_keys_response.h"
 
@@ -27,7 +27,7 @@ class KeyLookup {
       : cluster_(cluster),
         query_(std::move(query)),
         began_(cluster->loop().now()),
-        deadline_(query_.deadline.value_or(cluster->default_deadline())),
+        attempts_(*cluster, query_.deadline.value_or(cluster->default_deadline())),
         answers_(query_.keys.size()) {}
 
   rt::Task<ClientResult<std::vector<KeyAnswer>>> run();
@@ -46,11 +46,10 @@ class KeyLookup {
   Cluster* cluster_;
   KeyQuery query_;
   base::Instant began_;
-  base::Instant deadline_;
+  Attempts attempts_;
   std::vector<KeyAnswer> answers_;
   base::TopicId topic_id_;
   std::vector<std::size_t> done_;  // keys, by partition
-  LastReason reason_;
   // Of the round under way.
   bool got_on_ = false;
   std::optional<ClientError> failure_;
@@ -58,7 +57,8 @@ class KeyLookup {
 
 // Unlike Cluster::topic(), it does not wait for a topic that is not there.
 rt::Task<ClientResult<void>> KeyLookup::learn_topic() {
-  const auto metadata = CO_TRY(co_await cluster_->refresh(std::vector(1, query_.topic), deadline_));
+  const auto metadata =
+      CO_TRY(co_await cluster_->refresh(std::vector(1, query_.topic), attempts_.deadline()));
   if (cluster_->cached_topic(query_.topic) != nullptr) co_return ClientResult<void>();
   co_return std::unexpected(internal::refusal(
       subject(), metadata.topics.empty() ? wire::ErrorCode::kUnknownTopicOrPartition
@@ -84,7 +84,7 @@ KeyLookup::Parts KeyLookup::next_parts(const TopicInfo& topic) {
 }
 
 void KeyLookup::note(ClientError error) {
-  if (!failure_ || Cluster::worth_retrying(*failure_)) failure_ = reason_.track(std::move(error));
+  if (!failure_ || Cluster::worth_retrying(*failure_)) failure_ = attempts_.track(std::move(error));
 }
 
 void KeyLookup::take(wire::LookUpKeysResponse::Partition& said, std::size_t first) {
@@ -134,8 +134,8 @@ rt::Task<> KeyLookup::ask(base::BrokerId leader, std::size_t first,
   }
   request.topic = query_.topic;
   request.at = query_.at.value_or(base::kNoTimestamp);
-  request.timeout_ms = std::chrono::duration_cast<base::Milliseconds32>(
-      std::clamp((deadline_ - cluster_->loop().now()) / 2, base::Duration(0), kLookupWaitInBroker));
+  request.timeout_ms = std::chrono::duration_cast<base::Milliseconds32>(std::clamp(
+      (attempts_.deadline() - cluster_->loop().now()) / 2, base::Duration(0), kLookupWaitInBroker));
   std::size_t bytes = 0;
   for (const base::SharedBytes& key : std::span(query_.keys).subspan(first)) {
     if (request.keys.size() == kKeysInRequestMax || bytes > kKeyBytesInRequestMax) break;
@@ -144,8 +144,8 @@ rt::Task<> KeyLookup::ask(base::BrokerId leader, std::size_t first,
   }
   const auto channel = co_await cluster_->channel(leader);
   if (!channel) co_return note(channel.error());
-  const base::Instant until =
-      std::min(deadline_, cluster_->loop().now() + request.timeout_ms + kLookupTimeOnTheWay);
+  const base::Instant until = std::min(
+      attempts_.deadline(), cluster_->loop().now() + request.timeout_ms + kLookupTimeOnTheWay);
   auto response = co_await (*channel)->call<wire::LookUpKeysResponse>(
       std::move(request), wire::LookUpKeysRequest::kStableVersion, until);
   if (!response && response.error().kind == ClientErrorKind::kUnsupported) {
@@ -161,10 +161,9 @@ rt::Task<> KeyLookup::ask(base::BrokerId leader, std::size_t first,
 }
 
 rt::Task<ClientResult<std::vector<KeyAnswer>>> KeyLookup::run() {
-  Backoff delays = cluster_->backoff();
   for (;;) {
     if (cluster_->fresh_topic(query_.topic) == nullptr)
-      CO_TRY(reason_.track(co_await learn_topic()));
+      CO_TRY(attempts_.track(co_await learn_topic()));
     Parts parts = next_parts(*cluster_->cached_topic(query_.topic));
     if (parts.empty()) break;
     got_on_ = false;
@@ -178,8 +177,7 @@ rt::Task<ClientResult<std::vector<KeyAnswer>>> KeyLookup::run() {
     const bool early = error.code == wire::ErrorCode::kInvalidConfig &&
                        cluster_->loop().now() < began_ + kIndexSettingWait;
     if (failure_) cluster_->mark_stale(query_.topic);
-    if ((!early && !Cluster::worth_retrying(error)) ||
-        !co_await cluster_->pause(delays.next(cluster_->loop().rng()), deadline_)) {
+    if ((!early && !Cluster::worth_retrying(error)) || !co_await attempts_.pause()) {
       co_return std::unexpected(std::move(error));
     }
   }

@@ -4,38 +4,24 @@
 #include <utility>
 
 #include "base/result.h"
+#include "client/attempts.h"
 #include "client/internal/fetch_error.h"
-#include "client/last_reason.h"
+#include "client/list_offsets.h"
 #include "wire/fetch_request.h"
-#include "wire/list_offsets_request.h"
-#include "wire/list_offsets_response.h"
 
 namespace moldau::client {
 namespace {
-
-// Later versions name the topic by its id, which an old Kafka does not have.
-constexpr std::int16_t kPieceByNameVersion = 12;
 
 std::unexpected<ClientError> piece_refused(const PieceWanted& wanted, wire::ErrorCode code) {
   return fail(code, wanted.partition.to_string() + ": " + internal::fetch_error_text(code));
 }
 
 rt::Task<ClientResult<base::Offset>> piece_edge(Cluster* cluster, base::BrokerId leader,
-                                                const PieceWanted* wanted, bool start) {
-  wire::ListOffsetsRequest request;
-  request.replica_id = base::kNoBroker;
-  request.isolation_level = wanted->committed ? 1 : 0;
-  request.topics.push_back({.name = wanted->partition.topic});
-  request.topics[0].partitions.push_back({.partition_index = wanted->partition.partition,
-                                          .timestamp = base::Timestamp(start ? -2 : -1)});
-  const auto told =
-      CO_TRY(co_await cluster->call_broker<wire::ListOffsetsResponse>(leader, std::move(request)));
-  if (told.topics.size() != 1 || told.topics[0].partitions.size() != 1) {
-    co_return fail(ClientErrorKind::kMalformed, "ListOffsets: no partition in it");
-  }
-  const auto& said = told.topics[0].partitions[0];
-  if (said.error_code != wire::ErrorCode::kNone) co_return piece_refused(*wanted, said.error_code);
-  co_return said.offset;
+                                                const PieceWanted* wanted, base::Timestamp edge) {
+  const auto offset = co_await list_offset(
+      cluster, leader, {.partition = wanted->partition, .timestamp = edge}, wanted->committed);
+  if (offset || offset.error().kind != ClientErrorKind::kBroker) co_return offset;
+  co_return piece_refused(*wanted, offset.error().code);
 }
 
 rt::Task<ClientResult<LogPiece>> piece_at(Cluster* cluster, base::BrokerId leader,
@@ -54,7 +40,7 @@ rt::Task<ClientResult<LogPiece>> piece_at(Cluster* cluster, base::BrokerId leade
   asked.partition_max_bytes = wanted->bytes_max;
   auto told = CO_TRY(co_await cluster->call_broker<wire::FetchResponse>(
       leader, std::move(request),
-      wanted->topic_id.is_zero() ? kPieceByNameVersion : wire::FetchRequest::kStableVersion));
+      wanted->topic_id.is_zero() ? wire::kFetchByNameVersion : wire::FetchRequest::kStableVersion));
   if (told.error_code != wire::ErrorCode::kNone) co_return piece_refused(*wanted, told.error_code);
   // A broker that throttles the client may leave the partition out.
   if (told.responses.size() != 1 || told.responses[0].partitions.size() != 1) {
@@ -73,24 +59,24 @@ rt::Task<ClientResult<LogPiece>> piece_in_range(Cluster* cluster, base::BrokerId
                                                 PieceWanted wanted) {
   auto piece = co_await piece_at(cluster, leader, &wanted);
   if (piece || piece.error().code != wire::ErrorCode::kOffsetOutOfRange) co_return piece;
-  const base::Offset start = CO_TRY(co_await piece_edge(cluster, leader, &wanted, true));
+  const base::Offset start =
+      CO_TRY(co_await piece_edge(cluster, leader, &wanted, wire::kEarliestTimestamp));
   if (start > wanted.from) {
     wanted.from = start;
     co_return co_await piece_at(cluster, leader, &wanted);
   }
-  const base::Offset end = CO_TRY(co_await piece_edge(cluster, leader, &wanted, false));
+  const base::Offset end =
+      CO_TRY(co_await piece_edge(cluster, leader, &wanted, wire::kLatestTimestamp));
   co_return LogPiece{.start = start, .end = end};
 }
 
 }  // namespace
 
 rt::Task<ClientResult<LogPiece>> fetch_piece(Cluster* cluster, PieceWanted wanted) {
-  const base::Instant deadline = cluster->default_deadline();
   const base::TopicName name = wanted.partition.topic;
   const auto index = static_cast<std::size_t>(wanted.partition.partition.value());
-  LastReason reason;
-  for (Backoff delays = cluster->backoff();;) {
-    const TopicInfo info = CO_TRY(reason.track(co_await cluster->topic(name)));
+  for (Attempts attempts(*cluster);;) {
+    const TopicInfo info = CO_TRY(attempts.track(co_await cluster->topic(name)));
     if (info.id != wanted.topic_id) {
       cluster->mark_stale(name);
       co_return fail(wire::ErrorCode::kInconsistentTopicId,
@@ -106,12 +92,12 @@ rt::Task<ClientResult<LogPiece>> fetch_piece(Cluster* cluster, PieceWanted wante
       piece->partitions = info.partitions.size();
       co_return piece;
     }
-    piece = reason.track(std::move(piece));
+    piece = attempts.track(std::move(piece));
     // The start has moved once more.
     const bool passes = piece.error().code == wire::ErrorCode::kOffsetOutOfRange;
     if (!passes && !Cluster::worth_retrying(piece.error())) co_return piece;
     cluster->mark_stale(name);
-    if (!co_await cluster->pause(delays.next(cluster->loop().rng()), deadline)) co_return piece;
+    if (!co_await attempts.pause()) co_return piece;
   }
 }
 

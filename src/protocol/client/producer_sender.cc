@@ -3,9 +3,9 @@
 #include <limits>
 
 #include "base/assert.h"
+#include "client/attempts.h"
 #include "client/internal/producer_state.h"
 #include "client/internal/txn_session.h"
-#include "client/last_reason.h"
 #include "wire/init_producer_id_request.h"
 #include "wire/init_producer_id_response.h"
 #include "wire/produce_request.h"
@@ -137,9 +137,8 @@ rt::Task<bool> Producer::ensure_identity() {
   wire::InitProducerIdRequest request;
   request.transactional_id.reset();
   request.transaction_timeout_ms = base::Milliseconds32::max();
-  Backoff delays = cluster_->backoff();
+  Attempts attempts(*cluster_, base::kNever);
   const base::Instant began = loop_->now();
-  LastReason reason;
   while (!scope_.stop_requested()) {
     const auto answer = co_await cluster_->call_any<wire::InitProducerIdResponse>(
         request, loop_->now() + options_.request_timeout);
@@ -147,7 +146,7 @@ rt::Task<bool> Producer::ensure_identity() {
       identity_ = {.id = answer->producer_id, .epoch = answer->producer_epoch};
       co_return true;
     }
-    const ClientError error = reason.track(
+    const ClientError error = attempts.track(
         answer ? ClientError{.kind = ClientErrorKind::kBroker,
                              .code = answer->error_code,
                              .message = "no producer id: " + wire::to_string(answer->error_code)}
@@ -165,7 +164,7 @@ rt::Task<bool> Producer::ensure_identity() {
       }
     }
     if (std::ranges::none_of(ready_, lacks_id)) co_return true;
-    if (!co_await cluster_->pause(delays.next(loop_->rng()), base::kNever)) co_return false;
+    if (!co_await attempts.pause()) co_return false;
   }
   co_return false;
 }

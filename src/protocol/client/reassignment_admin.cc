@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/result.h"
+#include "client/attempts.h"
 #include "client/internal/refusal.h"
-#include "client/last_reason.h"
 #include "wire/alter_partition_reassignments_request.h"
 #include "wire/alter_partition_reassignments_response.h"
 #include "wire/elect_leaders_request.h"
@@ -13,6 +13,7 @@
 #include "wire/list_partition_reassignments_request.h"
 #include "wire/list_partition_reassignments_response.h"
 #include "wire/log_end.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::client {
 namespace {
@@ -22,14 +23,12 @@ constexpr std::size_t kPartitionsPerRequest = 1000;
 
 template <class Response, class Request>
 rt::Task<ClientResult<Response>> call_controller(Cluster* cluster, Request request) {
-  const base::Instant deadline = cluster->default_deadline();
-  Backoff delays = cluster->backoff();
-  for (LastReason reason;;) {
-    auto response = CO_TRY(reason.track(co_await cluster->call_any<Response>(request, deadline)));
+  for (Attempts attempts(*cluster);;) {
+    auto response =
+        CO_TRY(attempts.track(co_await cluster->call_any<Response>(request, attempts.deadline())));
     if (response.error_code == wire::ErrorCode::kNone) co_return response;
-    reason.note(wire::to_string(response.error_code));
-    if (!wire::is_retriable(response.error_code) ||
-        !co_await cluster->pause(delays.next(cluster->loop().rng()), deadline)) {
+    attempts.note(wire::to_string(response.error_code));
+    if (!wire::is_retriable(response.error_code) || !co_await attempts.pause()) {
       co_return std::unexpected(
           internal::refusal(std::string(Request::kName), response.error_code));
     }
@@ -55,11 +54,8 @@ rt::Task<ReassignmentAdmin::Rejected> ReassignmentAdmin::alter(
     const std::size_t end = std::min(reassignments.size(), at + kPartitionsPerRequest);
     for (; at < end; ++at) {
       const auto& [id, replicas] = reassignments[at];
-      if (request.topics.empty() || request.topics.back().name != id.topic) {
-        request.topics.push_back({.name = id.topic});
-      }
-      request.topics.back().partitions.push_back(
-          {.partition_index = id.partition, .replicas = replicas});
+      wire::entry_of_topic(request.topics, id.topic)
+          .partitions.push_back({.partition_index = id.partition, .replicas = replicas});
     }
     const auto response =
         CO_TRY(co_await call_controller<wire::AlterPartitionReassignmentsResponse>(
@@ -102,8 +98,7 @@ rt::Task<ReassignmentAdmin::Rejected> ReassignmentAdmin::elect_leaders(
     const std::size_t end = std::min(partitions.size(), at + kPartitionsPerRequest);
     for (; at < end; ++at) {
       const base::TopicPartition& id = partitions[at];
-      if (topics.empty() || topics.back().topic != id.topic) topics.push_back({.topic = id.topic});
-      topics.back().partitions.push_back(id.partition);
+      wire::entry_of_topic(topics, id.topic).partitions.push_back(id.partition);
     }
     wire::ElectLeadersRequest request{.topic_partitions = std::move(topics)};
     if (designated) {

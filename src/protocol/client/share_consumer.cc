@@ -8,6 +8,7 @@
 #include "client/internal/coordinator_link.h"
 #include "client/internal/refusal.h"
 #include "rt/sleep.h"
+#include "wire/known_phrases.h"
 #include "wire/share_group_heartbeat_request.h"
 #include "wire/share_group_heartbeat_response.h"
 
@@ -22,10 +23,9 @@ ClientError without_share_groups(ClientError error) {
   const bool lacks = error.kind == ClientErrorKind::kUnsupported ||
                      error.code == wire::ErrorCode::kUnsupportedVersion;
   // Our brokers name the command themselves.
-  if (lacks && !error.message.contains("features upgrade")) {
-    error.message +=
-        "; an older cluster gets share groups by `moldau cluster features upgrade "
-        "--release-version 4.4`";
+  if (lacks && !error.message.contains(wire::kEnableShareGroupsCommand)) {
+    error.message += "; an older cluster gets share groups by `" +
+                     std::string(wire::kEnableShareGroupsCommand) + "`";
   }
   return error;
 }

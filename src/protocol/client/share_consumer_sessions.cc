@@ -5,10 +5,12 @@
 #include "base/result.h"
 #include "client/internal/refusal.h"
 #include "client/share_consumer.h"
+#include "wire/known_phrases.h"
 #include "wire/share_acknowledge_request.h"
 #include "wire/share_acknowledge_response.h"
 #include "wire/share_fetch_request.h"
 #include "wire/share_fetch_response.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::client {
 namespace {
@@ -32,13 +34,6 @@ std::vector<Batch> acknowledgement_batches(const std::map<base::Offset, Acknowle
   return batches;
 }
 
-// For partitions that come in order.
-template <class Topic>
-Topic& last_share_topic(std::vector<Topic>& topics, base::TopicId id) {
-  if (topics.empty() || topics.back().topic_id != id) topics.emplace_back().topic_id = id;
-  return topics.back();
-}
-
 bool has_renewal(const std::map<base::Offset, Acknowledgement>& all) {
   return std::ranges::any_of(all,
                              [](const auto& one) { return one.second.verdict == Verdict::kRenew; });
@@ -60,7 +55,7 @@ ClientResult<Response> unless_session_refused(ClientResult<Response> response,
 bool may_fetch_again(const ClientError& error) {
   using enum wire::ErrorCode;
   // Records that the store has lost have the code that Kafka gives to passing faults.
-  if (error.code == kUnknownServerError) return !error.message.contains("moldau tier check");
+  if (error.code == kUnknownServerError) return !error.message.contains(wire::kTierCheckCommand);
   return Cluster::worth_retrying(error) || error.code == kShareSessionNotFound ||
          error.code == kInvalidShareSessionEpoch || error.code == kShareSessionLimitReached ||
          error.code == kFencedStateEpoch || error.code == kGroupIdNotFound;
@@ -138,7 +133,7 @@ wire::ShareFetchRequest ShareConsumer::fetch_request(const Session& session,
   for (const base::TopicIdPartition& id : wanted) {
     const auto pending = session.pending.find(id);
     if (pending == session.pending.end() && session.partitions.contains(id)) continue;
-    auto& partition = last_share_topic(request.topics, id.topic_id).partitions.emplace_back();
+    auto& partition = wire::entry_of_topic(request.topics, id.topic_id).partitions.emplace_back();
     partition.partition_index = id.partition;
     if (pending == session.pending.end()) continue;
     partition.acknowledgement_batches =
@@ -146,7 +141,8 @@ wire::ShareFetchRequest ShareConsumer::fetch_request(const Session& session,
   }
   for (const base::TopicIdPartition& id : session.partitions) {
     if (wanted.contains(id)) continue;
-    last_share_topic(request.forgotten_topics_data, id.topic_id).partitions.push_back(id.partition);
+    wire::entry_of_topic(request.forgotten_topics_data, id.topic_id)
+        .partitions.push_back(id.partition);
   }
   return request;
 }
@@ -263,7 +259,7 @@ rt::Task<> ShareConsumer::exchange_acknowledge(Session* session, bool last) {
   request.share_session_epoch = last ? kClosingSessionEpoch : session->epoch;
   const Pending sent = std::exchange(session->pending, {});
   for (const auto& [id, all] : sent) {
-    auto& partition = last_share_topic(request.topics, id.topic_id).partitions.emplace_back();
+    auto& partition = wire::entry_of_topic(request.topics, id.topic_id).partitions.emplace_back();
     partition.partition_index = id.partition;
     partition.acknowledgement_batches =
         acknowledgement_batches<wire::ShareAcknowledgeRequest::AcknowledgementBatch>(all);

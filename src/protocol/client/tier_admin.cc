@@ -7,7 +7,7 @@
 
 #include "base/endian.h"
 #include "base/result.h"
-#include "client/last_reason.h"
+#include "client/attempts.h"
 
 namespace moldau::client {
 namespace {
@@ -22,12 +22,7 @@ base::Uuid draw_tier_job(rt::Loop& loop) {
 
 rt::Task<ClientResult<wire::ManageTierResponse>> ask_about_tier_job(
     Cluster* cluster, wire::ManageTierRequest request) {
-  // Behind one address the client may not see that broker; the entry passes the request on.
-  const std::vector<BrokerInfo> known = cluster->brokers();
-  const bool seen = std::ranges::count(known, request.broker_id, &BrokerInfo::id) > 0;
-  const auto channel =
-      CO_TRY(co_await (seen ? cluster->channel(request.broker_id) : cluster->any_channel()));
-  auto response = co_await channel->call<wire::ManageTierResponse>(std::move(request));
+  auto response = co_await cluster->call_named<wire::ManageTierResponse>(std::move(request));
   if (!response && response.error().kind == ClientErrorKind::kUnsupported) {
     response.error().message =
         "this cluster has no tier of Moldau: a broker is Apache Kafka, or Moldau before 0.6.0";
@@ -60,28 +55,23 @@ rt::Task<ClientResult<wire::ManageTierResponse>> run_tier_job(Cluster* cluster,
   // After so many failures in a row, any broker may take the job.
   constexpr int kAttemptsAtOneBroker = 3;
   request.job = draw_tier_job(cluster->loop());
-  base::Instant deadline = cluster->default_deadline();
-  CO_TRY(co_await cluster->refresh(std::nullopt, deadline));
-  Backoff delays = cluster->backoff();
-  LastReason reason;
+  Attempts attempts(*cluster);
+  CO_TRY(co_await cluster->refresh(std::nullopt, attempts.deadline()));
   for (int failures = 0;;) {
     request.cancel = options.token.stop_requested();
-    auto response = reason.track(co_await ask_about_tier_job(cluster, request));
+    auto response = attempts.track(co_await ask_about_tier_job(cluster, request));
     if (request.cancel) co_return std::unexpected(Cluster::stopped());
     if (response) {
       if (response->done) co_return response;
-      reason.note(response->phase);
+      attempts.note(response->phase);
       if (options.progress) options.progress(*response);
       request.broker_id = response->broker_id;
-      deadline = cluster->default_deadline();
-      delays = cluster->backoff();
+      attempts.renew_deadline();
+      attempts.reset_backoff();
       failures = 0;
       continue;
     }
-    if (!tier_job_is_lost(response.error()) ||
-        !co_await cluster->pause(delays.next(cluster->loop().rng()), deadline)) {
-      co_return response;
-    }
+    if (!tier_job_is_lost(response.error()) || !co_await attempts.pause()) co_return response;
     if (++failures >= kAttemptsAtOneBroker) request.broker_id = base::kNoBroker;
   }
 }

@@ -8,9 +8,9 @@
 
 #include "base/endian.h"
 #include "client/admin.h"
+#include "client/attempts.h"
 #include "client/group_admin.h"
 #include "client/internal/refusal.h"
-#include "client/last_reason.h"
 #include "client/tier_admin.h"
 #include "security/fork_ticket.h"
 #include "wire/create_topics_request.h"
@@ -137,19 +137,16 @@ rt::Task<ClientResult<void>> TopicFork::plan_once() {
 }
 
 rt::Task<ClientResult<void>> TopicFork::plan() {
-  const base::Instant deadline = cluster_->default_deadline();
-  LastReason reason;
-  for (Backoff delays = cluster_->backoff();;) {
-    auto planned = reason.track(co_await plan_once());
+  for (Attempts attempts(*cluster_);;) {
+    auto planned = attempts.track(co_await plan_once());
     if (planned) {
       CO_TRY(settle_plan());
-      planned = reason.track(co_await create(true));
+      planned = attempts.track(co_await create(true));
       // A later plan may find more replicas in sync.
       if (planned || planned.error().code != wire::ErrorCode::kNotEnoughReplicas) co_return planned;
     }
     if (plans_.empty() || !Cluster::worth_retrying(planned.error()) ||
-        options_.token.stop_requested() ||
-        !co_await cluster_->pause(delays.next(cluster_->loop().rng()), deadline)) {
+        options_.token.stop_requested() || !co_await attempts.pause()) {
       co_return planned;
     }
   }
@@ -222,12 +219,7 @@ rt::Task<ClientResult<wire::StageForkResponse>> TopicFork::call_stager(
                                   .end_offset = plan.end_offset,
                                   .last_epoch = plan.last_epoch});
   }
-  // Behind one address the client may not see that broker; the entry passes the request on.
-  const std::vector<BrokerInfo> known = cluster_->brokers();
-  const bool seen = std::ranges::count(known, broker, &BrokerInfo::id) > 0;
-  const auto channel =
-      CO_TRY(co_await (seen ? cluster_->channel(broker) : cluster_->any_channel()));
-  co_return co_await channel->call<wire::StageForkResponse>(std::move(request));
+  co_return co_await cluster_->call_named<wire::StageForkResponse>(std::move(request));
 }
 
 // Also for those that are done: that keeps them.
@@ -383,8 +375,7 @@ rt::Task<ClientResult<void>> TopicFork::create(bool validate_only) {
   // Well within the time for which the replicas keep what they have staged.
   const base::Instant deadline =
       std::min(cluster_->default_deadline(), cluster_->loop().now() + std::chrono::minutes(5));
-  LastReason reason;
-  for (Backoff delays = cluster_->backoff();;) {
+  for (Attempts attempts(*cluster_, deadline);;) {
     ClientResult<wire::CreateTopicsResponse> response;
     if (auto channel = co_await cluster_->any_channel()) {
       response = co_await (*channel)->call<wire::CreateTopicsResponse>(creation(validate_only));
@@ -400,14 +391,13 @@ rt::Task<ClientResult<void>> TopicFork::create(bool validate_only) {
       error =
           internal::refusal("topic " + options_.name.value(), said.error_code, said.error_message);
     }
-    error = reason.track(std::move(error));
+    error = attempts.track(std::move(error));
     // Only a new plan, or new receipts, would change that.
     if (error.code == wire::ErrorCode::kNotEnoughReplicas)
       co_return std::unexpected(std::move(error));
     const bool unclear = error.kind != ClientErrorKind::kBroker || Cluster::worth_retrying(error);
     may_exist_ = may_exist_ || (unclear && !validate_only);
-    if (!Cluster::worth_retrying(error) ||
-        !co_await cluster_->pause(delays.next(cluster_->loop().rng()), deadline)) {
+    if (!Cluster::worth_retrying(error) || !co_await attempts.pause()) {
       co_return std::unexpected(std::move(error));
     }
   }

@@ -6,18 +6,17 @@
 #include <tuple>
 #include <utility>
 
+#include "client/attempts.h"
 #include "client/internal/coordinator_link.h"
-#include "client/internal/offset_lookup.h"
 #include "client/internal/refusal.h"
-#include "client/last_reason.h"
+#include "client/list_offsets.h"
 #include "wire/describe_producers_request.h"
 #include "wire/describe_producers_response.h"
 #include "wire/describe_transactions_request.h"
 #include "wire/describe_transactions_response.h"
-#include "wire/list_offsets_request.h"
-#include "wire/list_offsets_response.h"
 #include "wire/list_transactions_request.h"
 #include "wire/list_transactions_response.h"
+#include "wire/topic_entry.h"
 #include "wire/write_txn_markers_request.h"
 #include "wire/write_txn_markers_response.h"
 
@@ -54,38 +53,21 @@ ClientResult<TxnDescription> txn_description(
   return txn;
 }
 
-// A coordinator that moves or loads soon responds again.
-rt::Task<bool> pause_for_coordinator(Cluster* cluster, ClientError error, Backoff* delays,
-                                     base::Instant deadline) {
-  co_return Cluster::worth_retrying(error) &&
-      co_await cluster->pause(delays->next(cluster->loop().rng()), deadline);
-}
-
 // The high watermarks, or the last stable offsets, of the partitions of one leader.
 rt::Task<ClientResult<PartitionEnds>> ends_at_leader(Cluster* cluster, base::BrokerId leader,
                                                      const PartitionEnds* partitions, bool stable,
                                                      OpenTransactions* open) {
-  wire::ListOffsetsRequest request;
-  request.replica_id = base::kNoBroker;
-  request.isolation_level = stable ? 1 : 0;
+  OffsetQueries queries;
   for (const auto& [id, end] : *partitions) {
-    if (request.topics.empty() || request.topics.back().name != id.topic) {
-      request.topics.push_back({.name = id.topic});
-    }
-    request.topics.back().partitions.push_back(
-        {.partition_index = id.partition, .timestamp = internal::kLatestTimestamp});
+    queries.push_back({.partition = id, .timestamp = wire::kLatestTimestamp});
   }
-  const auto response = CO_TRY(co_await cluster->call_broker<wire::ListOffsetsResponse>(
-      leader, std::move(request), internal::kListOffsetsVersionMax));
+  const auto listed = CO_TRY(co_await list_offsets(cluster, leader, std::move(queries), stable));
   PartitionEnds ends;
-  for (const auto& topic : response.topics) {
-    for (const auto& said : topic.partitions) {
-      const base::TopicPartition id{.topic = topic.name, .partition = said.partition_index};
-      if (said.error_code == wire::ErrorCode::kNone) {
-        ends[id] = said.offset;
-      } else {
-        open->not_seen.push_back(internal::refusal(id.to_string(), said.error_code));
-      }
+  for (const auto& [id, end] : listed) {
+    if (end) {
+      ends[id] = end->offset;
+    } else {
+      open->not_seen.push_back(end.error());
     }
   }
   co_return ends;
@@ -96,10 +78,7 @@ rt::Task<ClientResult<void>> add_open_at_leader(Cluster* cluster, base::BrokerId
   if (ends.empty()) co_return {};
   wire::DescribeProducersRequest request;
   for (const auto& [id, end] : ends) {
-    if (request.topics.empty() || request.topics.back().name != id.topic) {
-      request.topics.emplace_back().name = id.topic;
-    }
-    request.topics.back().partition_indexes.push_back(id.partition);
+    wire::entry_of_topic(request.topics, id.topic).partition_indexes.push_back(id.partition);
   }
   const auto response = CO_TRY(
       co_await cluster->call_broker<wire::DescribeProducersResponse>(leader, std::move(request)));
@@ -165,14 +144,9 @@ rt::Task<> drop_ended(Cluster* cluster, OpenTransactions* open) {
 }  // namespace
 
 rt::Task<ClientResult<std::vector<TxnDescription>>> TxnAdmin::list(TxnFilter filter) {
-  const base::Instant deadline = cluster_->loop().now() + cluster_->options().patience;
-  Backoff delays = cluster_->backoff();
-  for (LastReason reason;;) {
-    auto listed = reason.track(co_await list_once(filter));
-    if (listed || cluster_->brokers().empty() ||
-        !co_await pause_for_coordinator(cluster_, listed.error(), &delays, deadline)) {
-      co_return listed;
-    }
+  for (Attempts attempts(*cluster_, cluster_->patience_deadline());;) {
+    auto listed = co_await list_once(filter);
+    if (cluster_->brokers().empty() || !co_await attempts.again(&listed)) co_return listed;
   }
 }
 
@@ -218,12 +192,10 @@ rt::Task<ClientResult<std::vector<TxnDescription>>> TxnAdmin::list_once(TxnFilte
 rt::Task<ClientResult<TxnDescription>> TxnAdmin::describe(base::TransactionalId id) {
   CO_TRY(co_await cluster_->refresh(std::nullopt, cluster_->default_deadline()));
   internal::CoordinatorLink link(*cluster_, id, cluster_->options().channel.request_timeout);
-  const base::Instant deadline = cluster_->default_deadline();
-  Backoff delays = cluster_->backoff();
+  Attempts attempts(*cluster_);
   wire::DescribeTransactionsRequest request;
   request.transactional_ids.push_back(std::move(id));
   ClientResult<TxnDescription> txn;
-  LastReason reason;
   do {
     link.forget();
     const auto response = co_await link.call<wire::DescribeTransactionsResponse>(request);
@@ -234,8 +206,7 @@ rt::Task<ClientResult<TxnDescription>> TxnAdmin::describe(base::TransactionalId 
     } else {
       txn = txn_description(response->transaction_states[0], link.broker());
     }
-    txn = reason.track(std::move(txn));
-  } while (!txn && co_await pause_for_coordinator(cluster_, txn.error(), &delays, deadline));
+  } while (co_await attempts.again(&txn));
   co_await link.close();
   co_return txn;
 }

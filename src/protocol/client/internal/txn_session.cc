@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/attempts.h"
 #include "client/internal/refusal.h"
-#include "client/last_reason.h"
 #include "wire/add_offsets_to_txn_request.h"
 #include "wire/add_offsets_to_txn_response.h"
 #include "wire/add_partitions_to_txn_request.h"
@@ -16,6 +16,7 @@
 #include "wire/init_producer_id_response.h"
 #include "wire/offset_fetch_request.h"
 #include "wire/offset_fetch_response.h"
+#include "wire/topic_entry.h"
 #include "wire/txn_offset_commit_request.h"
 #include "wire/txn_offset_commit_response.h"
 
@@ -90,15 +91,14 @@ TxnSession::TxnSession(Cluster& cluster, TransactionOptions options)
 template <class Response, class Request>
 rt::Task<ClientResult<Response>> TxnSession::ask(CoordinatorLink* link, Request request,
                                                  std::int16_t version_max, bool* repeated) {
-  const base::Instant deadline = cluster_->default_deadline();
-  Backoff delays(kFirstTxnPause, cluster_->options().backoff_max);
-  LastReason reason;
+  Attempts attempts(*cluster_, cluster_->default_deadline(),
+                    Backoff(kFirstTxnPause, cluster_->options().backoff_max));
   while (!stopped_) {
     auto response = co_await link->call<Response>(request, version_max);
     const wire::ErrorCode code = response ? txn_error_of(*response) : wire::ErrorCode::kNone;
     if (response && code == wire::ErrorCode::kNone) co_return response;
     const ClientError error =
-        reason.track(response ? txn_refusal(options_.id, code) : response.error());
+        attempts.track(response ? txn_refusal(options_.id, code) : response.error());
     const bool again =
         Cluster::worth_retrying(error) || code == wire::ErrorCode::kConcurrentTransactions;
     const bool effect_open = again || !response || code == wire::ErrorCode::kUnknownServerError;
@@ -107,9 +107,7 @@ rt::Task<ClientResult<Response>> TxnSession::ask(CoordinatorLink* link, Request 
         code == wire::ErrorCode::kCoordinatorNotAvailable) {
       link->forget();
     }
-    if (!again || !co_await cluster_->pause(delays.next(cluster_->loop().rng()), deadline)) {
-      co_return std::unexpected(error);
-    }
+    if (!again || !co_await attempts.pause()) co_return std::unexpected(error);
   }
   co_return std::unexpected(Cluster::stopped());
 }
@@ -156,8 +154,7 @@ rt::Task<TxnSession::Result> TxnSession::add(std::vector<base::TopicPartition> p
   std::ranges::sort(partitions);
   auto& topics = request.v3_and_below_topics;
   for (const base::TopicPartition& one : partitions) {
-    if (topics.empty() || topics.back().name != one.topic) topics.emplace_back().name = one.topic;
-    topics.back().partitions.push_back(one.partition);
+    wire::entry_of_topic(topics, one.topic).partitions.push_back(one.partition);
   }
   start();
   CO_TRY(co_await ask<wire::AddPartitionsToTxnResponse>(&coordinator_, std::move(request),
@@ -199,10 +196,8 @@ rt::Task<TxnSession::Result> TxnSession::send_offsets(GroupPlace place,
   request.group_instance_id = place.instance_id;
   std::ranges::sort(offsets, {}, &GroupOffset::partition);
   for (GroupOffset& one : offsets) {
-    if (request.topics.empty() || request.topics.back().name != one.partition.topic) {
-      request.topics.emplace_back().name = one.partition.topic;
-    }
-    auto& partition = request.topics.back().partitions.emplace_back();
+    auto& partition =
+        wire::entry_of_topic(request.topics, one.partition.topic).partitions.emplace_back();
     partition.partition_index = one.partition.partition;
     partition.committed_offset = one.offset;
     partition.committed_metadata = std::move(one.metadata);
@@ -221,8 +216,7 @@ rt::Task<ClientResult<std::vector<GroupOffset>>> TxnSession::committed(
   auto& topics = request.topics.emplace();
   std::ranges::sort(partitions);
   for (const base::TopicPartition& one : partitions) {
-    if (topics.empty() || topics.back().name != one.topic) topics.emplace_back().name = one.topic;
-    topics.back().partition_indexes.push_back(one.partition);
+    wire::entry_of_topic(topics, one.topic).partition_indexes.push_back(one.partition);
   }
   request.require_stable = true;
   const auto response = CO_TRY(co_await ask<wire::OffsetFetchResponse>(

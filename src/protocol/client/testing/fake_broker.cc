@@ -17,6 +17,7 @@
 #include "wire/list_offsets_response.h"
 #include "wire/look_up_keys_response.h"
 #include "wire/metadata_request.h"
+#include "wire/special_values.h"
 
 namespace moldau::client::testing {
 namespace {
@@ -319,8 +320,8 @@ FakeBroker::Answer FakeBroker::list_offsets(const wire::RequestHeader& header,
     for (const auto& asked : topic.partitions) {
       const Partition* partition = find(topic.name, {}, asked.partition_index);
       base::Offset offset = base::kNoOffset;
-      if (asked.timestamp == base::Timestamp(-1)) offset = partition->end;
-      if (asked.timestamp == base::Timestamp(-2)) offset = partition->start;
+      if (asked.timestamp == wire::kLatestTimestamp) offset = partition->end;
+      if (asked.timestamp == wire::kEarliestTimestamp) offset = partition->start;
       for (const record::StoredBatch& batch : partition->batches) {
         if (asked.timestamp < base::Timestamp(0) || offset >= base::Offset(0)) break;
         const auto view = record::BatchView::parse(batch.flatten());
