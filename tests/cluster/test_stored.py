@@ -2,8 +2,9 @@
 
 import tarfile
 
-from harness import expect, guards
-from stored.make_cluster import archive_of, clusters, lines, values
+from tests.cluster.stored.make_cluster import archive_of, clusters, lines
+from tests.cluster.stored.rules import expect_rules, expect_the_level, values
+from tests.lib.harness import expect, guards
 
 
 def expect_the_stored_cut(cluster):
@@ -27,6 +28,16 @@ def expect_the_compacted_table(cluster):
     expect(read == {"kept", "new"}, f"the table has {read}")
 
 
+def expect_the_mirrors(cluster):
+    holds = cluster.query("topic", "describe", "prices")[0]["retention"]["holds"]
+    expect(holds == ["case-4"], f"the mirror has the holds {holds}")
+    cluster.run("produce", "prices", text="refused\n", status=1)
+    cluster.run("produce", "stock", text="8\n")
+    unread = values(cluster, "stock", "--group", "pickers")
+    expect(unread == lines(3, 9).split(), f"of the promoted mirror, pickers read {unread}")
+    expect(values(cluster, "stock") == lines(0, 9).split(), "the promoted mirror differs")
+
+
 def expect_it_opens(folder, commit, has_schemas=False, further_checks=()):
     with clusters(folder) as (cluster, source):
         def holds(topic, wanted, *options):
@@ -36,6 +47,7 @@ def expect_it_opens(folder, commit, has_schemas=False, further_checks=()):
         with tarfile.open(archive_of(commit)) as archive:
             archive.extractall(folder)
         cluster.start()
+        expect_the_level(cluster)
         holds("orders", lines(0, 60))
         holds("orders-before", lines(0, 50) + "forked")
         unread = values(cluster, "orders", "--group", "billing")
@@ -158,3 +170,10 @@ def test_a_cluster_of_6c02170f_opens(folder):
 def test_a_cluster_of_9a5cd0d9_opens(folder):
     expect_it_opens(folder, "9a5cd0d9", has_schemas=True, further_checks=(
         expect_the_stored_cut, expect_the_dropped_record, expect_the_compacted_table))
+
+
+@guards("upgrade")
+def test_a_cluster_of_65fd3122_opens(folder):
+    expect_it_opens(folder, "65fd3122", has_schemas=True, further_checks=(
+        expect_the_stored_cut, expect_the_dropped_record, expect_the_compacted_table,
+        expect_the_mirrors, expect_rules))

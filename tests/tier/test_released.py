@@ -2,9 +2,11 @@
 
 import tarfile
 
-from harness import expect, guards
-from released.make_site import ORDERS, SETTINGS, archive_of
-from sites import Site
+from tests.cluster.stored.make_cluster import clusters
+from tests.cluster.stored.rules import expect_rules, expect_the_level
+from tests.lib.harness import expect, guards
+from tests.tier.released.make_site import ORDERS, PRICES, SETTINGS, archive_of
+from tests.tier.sites import Site
 
 
 def unpack(folder, commit):
@@ -27,6 +29,7 @@ def expect_it_goes_on(site, *sync_options):
         "payments", "--isolation", "read_committed") == ["committed", "." * 900, "new"])
     site.tier("sync", *sync_options)
     site.tier("check", "--read-all")
+    expect_the_level(site)
 
 
 def expect_it_opens(folder, commit, *sync_options):
@@ -139,3 +142,27 @@ def test_a_store_of_03e7f693_is_restored_with_an_inline_index(folder):
         site.restore(Site(folder, "old"), "--take-over")
         expect(site.read("notes") == ["first", "inline"], "the notes")
         expect_it_goes_on(site)
+
+
+@guards("upgrade", "tier")
+def test_a_node_of_65fd3122_opens_with_its_store_its_link_and_its_rules(folder):
+    with clusters(folder) as (_, source), Site(folder, "old", 1, SETTINGS, start=False) as site:
+        unpack(folder, "65fd3122")
+        site.start()
+        expect_it_goes_on(site, "--take-over")
+        expect_rules(site)
+        expect(site.read("prices") == PRICES, "the mirror")
+        source.start()
+        source.write("prices", ["new"])
+        site.wait("the link goes on", lambda: site.read("prices") == [*PRICES, "new"])
+
+
+@guards("upgrade", "restore")
+def test_a_store_of_65fd3122_is_restored_with_its_mirror_and_its_rules(folder):
+    unpack(folder, "65fd3122")
+    with Site(folder, "new", 1, SETTINGS) as site:
+        site.restore(Site(folder, "old"), "--take-over")
+        expect(site.read("notes") == ["first", "inline"], "the notes")
+        expect(site.read("prices") == PRICES, "the mirror")
+        expect_it_goes_on(site)
+        expect_rules(site, is_restored=True)

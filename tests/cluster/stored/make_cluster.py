@@ -1,12 +1,13 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Writes a cluster for test_stored.py, with the binary of a release and named after its commit.
 
-usage: MOLDAU=$(tests/upgrade/released.sh 0.13.0) tests/cluster/stored/make_cluster.py 3836a958
+usage: MOLDAU=$(tests/upgrade/released.sh 0.21.0) tests/cluster/stored/make_cluster.py 65fd3122
 
 Three nodes, and one more that is the source of their link. Node 3 stops in order and misses the
 last records. The others get kill -9 while a transaction is open.
 """
 
+import base64
 import contextlib
 import fcntl
 import pathlib
@@ -14,11 +15,11 @@ import subprocess
 import sys
 import tempfile
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path += [str(HERE.parent), str(HERE.parents[1] / "links")]
+from tests.cluster.stored.rules import add_rules, values
+from tests.lib.harness import MOLDAU, Cluster, expect
+from tests.lib.regions import Region
 
-from harness import MOLDAU, Cluster, expect
-from regions import Region
+HERE = pathlib.Path(__file__).resolve().parent
 
 # The metadata holds the addresses of voters, brokers and the link's source, so they are fixed.
 HOST, FIRST_PORT, FIRST_REGISTRY_PORT = "127.0.3.1", 7310, 7330
@@ -26,6 +27,8 @@ BET = '{"type":"record","name":"Bet","fields":[{"name":"stake","type":"long"}]}'
 SETTINGS = {
     "moldau.cores": 1, "moldau.journal.bytes": 1 << 20, "moldau.disk.reserve.bytes": 1 << 20,
     "log.retention.ms": -1, "offsets.retention.minutes": 100_000_000,
+    "log.retention.check.interval.ms": 200, "log.initial.task.delay.ms": 0,
+    "share.coordinator.state.topic.num.partitions": 1,
     "transaction.state.log.num.partitions": 1, "sasl.enabled.mechanisms": "SCRAM-SHA-512",
     "inter.broker.listener.name": "PLAINTEXT", "listener.security.protocol.map":
         "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT",
@@ -46,7 +49,9 @@ def clusters(folder):
             f"{HOST}:{FIRST_PORT + 3 * number + each}" for each in range(3))
         node.settings["listeners"] = (
             f"PLAINTEXT://{node.bootstrap},CONTROLLER://{node.controller},USERS://{node.users}")
+    (folder / "links.key").write_bytes(base64.b64encode(bytes(range(32))))
     for number, node in enumerate(cluster):
+        node.settings["moldau.links.key.file"] = folder / "links.key"
         node.settings["moldau.registry.listener"] = f"{HOST}:{FIRST_REGISTRY_PORT + number}"
     source[1].settings["controller.quorum.voters"] = f"1@{source[1].controller}"
     for node in cluster:
@@ -56,10 +61,6 @@ def clusters(folder):
         fcntl.flock(lock, fcntl.LOCK_EX)
         with cluster, source:
             yield cluster, source
-
-
-def values(cluster, topic, *options):
-    return cluster.run("consume", topic, "--from", "beginning", "--exit", *options).stdout.split()
 
 
 def lines(first, end):
@@ -111,7 +112,28 @@ def compact_a_table(cluster):
     cluster.wait("each replica has noted where its compacted segments end", has_ends)
 
 
+def add_link(cluster, source):
+    """With encrypted credentials, a mirror that has its source's hold, and a promoted one."""
+    password = cluster.folder / "password"
+    password.write_text("link-secret")
+    source.run("user", "set", "link", text="link-secret\n")
+    source.create_topic("prices", 1)
+    source.run("topic", "hold", "prices", "case-4")
+    source.write("prices", range(20), "--transactional-id", "pricer")
+    source.create_topic("stock", 1)
+    source.write("stock", range(5))
+    source.run("group", "reset", "pickers", "--topic", "stock", "--to", 3, "--execute")
+    cluster.run("link", "create", "source", "--source", source[1].users, "--topics", "prices|stock",
+                "--source-sasl-user", "link", "--source-sasl-password-file", password)
+    cluster.wait("the mirror's cut has all",
+                 lambda: len(values(cluster, "prices", "--isolation", "read_committed")) == 20)
+    cluster.wait("stock is mirrored", lambda: len(values(cluster, "stock")) == 5)
+    cluster.run("link", "switchover", "source", "--topic", "stock")
+    cluster.run("produce", "stock", text=lines(5, 8))
+
+
 def fill(cluster, source):
+    add_rules(cluster)
     compact_a_table(cluster)
     cluster.run("user", "set", "alice", text="alice-secret\n")
     cluster.create_topic("orders", 1)
@@ -127,11 +149,7 @@ def fill(cluster, source):
     cluster.wait("each key index has a file",
                  lambda: all(any(node.data.glob("plans-0/*.keys")) for node in cluster))
     cluster.run("produce", "plans", "-K", ":", text="alice:gold\n")
-    source.create_topic("prices", 1)
-    source.write("prices", range(20), "--transactional-id", "pricer")
-    cluster.run("link", "create", "source", "--source", source.bootstrap, "--topics", "prices")
-    cluster.wait("the mirror's cut has all",
-                 lambda: len(values(cluster, "prices", "--isolation", "read_committed")) == 20)
+    add_link(cluster, source)
     cluster.create_topic("payments", 1)
     leave_open(cluster, "aborted")
     cluster.run("produce", "payments", "--transactional-id", "payer", text="committed\n")

@@ -1,8 +1,9 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Writes a node and its store for test_released.py, with the binary of a release and named after
-its commit. The node gets kill -9 after a sync, while a transaction is open.
+its commit. The node gets kill -9 after a sync, while a transaction is open. The archive also has
+the source of its link.
 
-usage: MOLDAU=$(tests/upgrade/released.sh 0.14.0) tests/tier/released/make_site.py 03e7f693
+usage: MOLDAU=$(tests/upgrade/released.sh 0.21.0) tests/tier/released/make_site.py 65fd3122
 """
 
 import pathlib
@@ -10,22 +11,23 @@ import subprocess
 import sys
 import tempfile
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path += [str(HERE.parent), str(HERE.parents[1] / "cluster")]
+from tests.cluster.stored.make_cluster import clusters, leave_open
+from tests.cluster.stored.rules import add_rules
+from tests.lib.harness import expect
+from tests.tier.sites import ACLS, Site
 
-from harness import expect
-from sites import ACLS, Site
-from stored.make_cluster import leave_open
+HERE = pathlib.Path(__file__).resolve().parent
 
 SETTINGS = {
     **ACLS, "moldau.journal.bytes": 1 << 20, "moldau.disk.reserve.bytes": 1 << 20,
     "log.retention.ms": -1, "offsets.retention.minutes": 100_000_000,
-    "share.coordinator.state.topic.num.partitions": 1,
+    "log.initial.task.delay.ms": 0, "share.coordinator.state.topic.num.partitions": 1,
     "share.coordinator.state.topic.replication.factor": 1,
     "share.coordinator.state.topic.min.isr": 1,
 }
 # Each of these is a segment, so that the manifest has a page.
 ORDERS = [f"{number}{'.' * 600}" for number in range(300)]
+PRICES = [str(number) for number in range(20)]
 COLD = ("internal.segment.bytes=1000", "local.retention.ms=1")
 
 
@@ -37,7 +39,17 @@ def has_inline_index(site):
     return any(path.read_bytes()[5] == 2 for path in site.objects("manifest"))
 
 
-def fill(site):
+def add_tiered_mirror(site, source):
+    source.create_topic("prices", 1)
+    source.write("prices", PRICES)
+    site.run("link", "create", "source", "--source", source.bootstrap, "--topics", "prices")
+    site.wait("the mirror has all", lambda: site.read("prices") == PRICES)
+    site.run("config", "set", "topic", "prices", "remote.storage.enable=true")
+
+
+def fill(site, source):
+    add_rules(site, "--config", "remote.storage.enable=true")
+    add_tiered_mirror(site, source)
     # Only later copies that neither a sync nor a cut asks for have an inline index.
     site.tiered("notes", 1)
     site.write("notes", ["first"])
@@ -66,11 +78,16 @@ def fill(site):
 
 
 def make(folder, archive):
-    with Site(folder, "old", 1, SETTINGS | {"moldau.tier.sync.ms": 2000}) as site:
-        fill(site)
+    with (clusters(folder) as (_, source),
+          Site(folder, "old", 1, SETTINGS | {"moldau.tier.sync.ms": 2000}) as site):
+        source.format()
+        source.start()
+        fill(site, source)
         site[1].kill()
+        source[1].stop()
         subprocess.run(["tar", "--owner=0", "--group=0", "--sort=name", "--sparse", "-czf", archive,
-                        "-C", folder, site[1].data.relative_to(folder), "store"], check=True)
+                        "-C", folder, site[1].data.relative_to(folder), "store",
+                        source[1].data.relative_to(folder)], check=True)
 
 
 if __name__ == "__main__":
