@@ -35,7 +35,8 @@ template <class Items, class TextOf = std::identity>
 // "a, b, c and 4 more".
 template <class Items, class TextOf = std::identity>
 [[nodiscard]] std::string join_some(const Items& items, std::size_t most, TextOf text_of = {}) {
-  const std::string text = join(std::views::take(items, most), ", ", text_of);
+  const auto named = std::views::take(items, static_cast<std::ptrdiff_t>(most));
+  const std::string text = join(named, ", ", text_of);
   return items.size() > most ? fmt::format("{} and {} more", text, items.size() - most) : text;
 }
 

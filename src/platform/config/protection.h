@@ -62,8 +62,4 @@ struct Protection {
 // be read counts as endless.
 [[nodiscard]] Protection protection_of(const Values& topic);
 
-// By default the value of moldau.retention.holds.
-[[nodiscard]] std::string holds_text(const std::vector<std::string>& holds,
-                                     std::string_view separator = ",");
-
 }  // namespace moldau::config

@@ -288,7 +288,9 @@ std::string edit_list(std::string_view list, std::string_view operand, ListEdit 
     std::multiset<std::string_view> gone(named.begin(), named.end());
     std::erase_if(words, [&](std::string_view word) { return !gone.extract(word).empty(); });
   }
-  return join_list(words);
+  std::string edited;
+  for (const std::string_view word : words) base::append_listed(edited, word, ",");
+  return edited;
 }
 
 std::expected<Value, std::string> parse_value(const Key& key,

@@ -8,17 +8,10 @@
 #include "base/endian.h"
 #include "base/result.h"
 #include "client/attempts.h"
+#include "rt/random.h"
 
 namespace moldau::client {
 namespace {
-
-// The id lets its holder read the job's result, so it must not be guessed.
-base::Uuid draw_tier_job(rt::Loop& loop) {
-  std::array<std::byte, 2 * sizeof(std::uint64_t)> bytes{};
-  loop.fill_random(bytes);
-  return {.msb = base::load_be<std::uint64_t>(bytes.data()),
-          .lsb = base::load_be<std::uint64_t>(bytes.data() + sizeof(std::uint64_t))};
-}
 
 rt::Task<ClientResult<wire::ManageTierResponse>> ask_about_tier_job(
     Cluster* cluster, wire::ManageTierRequest request) {
@@ -54,7 +47,8 @@ rt::Task<ClientResult<wire::ManageTierResponse>> run_tier_job(Cluster* cluster,
                                                               TierJobOptions options) {
   // After so many failures in a row, any broker may take the job.
   constexpr int kAttemptsAtOneBroker = 3;
-  request.job = draw_tier_job(cluster->loop());
+  // The id lets its holder read the job's result, so it must not be guessed.
+  request.job = rt::random_secret(cluster->loop());
   Attempts attempts(*cluster);
   CO_TRY(co_await cluster->refresh(std::nullopt, attempts.deadline()));
   for (int failures = 0;;) {

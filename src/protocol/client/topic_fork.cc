@@ -12,6 +12,7 @@
 #include "client/group_admin.h"
 #include "client/internal/refusal.h"
 #include "client/tier_admin.h"
+#include "rt/random.h"
 #include "security/fork_ticket.h"
 #include "wire/create_topics_request.h"
 #include "wire/create_topics_response.h"
@@ -38,19 +39,12 @@ bool is_inherited(std::string_view key) {
          !key.ends_with(".throttled.replicas");
 }
 
-base::Uuid draw_fork_secret(rt::Loop& loop) {
-  std::array<std::byte, 2 * sizeof(std::uint64_t)> bytes{};
-  loop.fill_random(bytes);
-  return {.msb = base::load_be<std::uint64_t>(bytes.data()),
-          .lsb = base::load_be<std::uint64_t>(bytes.data() + sizeof(std::uint64_t))};
-}
-
 class TopicFork {
  public:
   TopicFork(Cluster* cluster, ForkOptions options)
       : cluster_(cluster),
         options_(std::move(options)),
-        ticket_{.secret = draw_fork_secret(cluster->loop()), .lacking = {}},
+        ticket_{.secret = rt::random_secret(cluster->loop()), .lacking = {}},
         abort_time_(std::min(options_.at.value_or(base::Timestamp(INT64_MAX)),
                              cluster->loop().wall_now())) {}
 
