@@ -288,9 +288,7 @@ std::string edit_list(std::string_view list, std::string_view operand, ListEdit 
     std::multiset<std::string_view> gone(named.begin(), named.end());
     std::erase_if(words, [&](std::string_view word) { return !gone.extract(word).empty(); });
   }
-  std::string edited;
-  for (const std::string_view word : words) base::append_listed(edited, word, ",");
-  return edited;
+  return base::join(words, ",");
 }
 
 std::expected<Value, std::string> parse_value(const Key& key,
