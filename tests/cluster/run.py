@@ -40,8 +40,7 @@ def find_tests(folder, only):
         for name, test in list(vars(import_tests(module)).items()):
             if only and only != f"{path.stem}.{name}":
                 continue
-            # tests/upgrade/releases.py puts None in the place of a test that does not apply.
-            if name.startswith("test_") and (callable(test) or test is None):
+            if name.startswith("test_") and callable(test):
                 yield f"{path.stem}.{name}", test
 
 
@@ -61,7 +60,7 @@ def main():
             continue
         is_wanted = options.all or options.only or any(
             wanted in name.partition(".")[2] for wanted in options.names)
-        if test is None or (getattr(test, "is_thorough", False) and not is_wanted):
+        if getattr(test, "is_thorough", False) and not is_wanted:
             skipped += 1
             continue
         folder = options.logs.resolve() / name

@@ -39,8 +39,8 @@ class Block(collections.namedtuple("Block", "page heading line text is_output"))
         return {line.place for line in self.lines() if line.text.strip()[:1] not in ("", "#")}
 
 
-def read_blocks(page):
-    text, heading = (DOCS / page).read_text(encoding="utf-8"), None
+def read_blocks(page, docs=DOCS):
+    text, heading = (docs / page).read_text(encoding="utf-8"), None
     for found in HEADING_OR_BLOCK.finditer(text):
         if found[1]:
             heading = found[1]

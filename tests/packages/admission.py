@@ -23,7 +23,8 @@ from tests.packages.control_plane import ControlPlane, wait
 from tests.packages.deployments import KUBERNETES, run_checks
 
 # The last release without a service account, a seccomp profile and a choice of the user.
-OLD_RELEASE = "0.10.0"
+# Release 0.10.0. A cluster keeps what that chart has installed, through every later one.
+OLD_CHART_COMMIT = "2a15de8c"
 DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 
 
@@ -75,11 +76,9 @@ class Namespace:
 
 
 def old_chart(folder):
-    commit = re.search(rf"^{OLD_RELEASE} (\w+)", (ROOT / "tests/upgrade/releases.txt").read_text(),
-                       re.M)[1]
     folder.mkdir(parents=True, exist_ok=True)
     subprocess.run(["git", "-C", ROOT, "archive", "--output", folder / "old.tgz",
-                    f"{commit}:packaging/helm"], check=True)
+                    f"{OLD_CHART_COMMIT}:packaging/helm"], check=True)
     return folder / "old.tgz"
 
 

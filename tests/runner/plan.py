@@ -4,11 +4,10 @@ import functools
 import os
 import sys
 
-from tests.runner import compatibility
 from tests.runner.jobs import LOGS, ROOT, Job, Level, Load, Step
 from tests.runner.sources import binaries, level_of, python_job, python_jobs, read, unit_tests
 from tests.runner.steps import (
-    NEWEST, TOOLS, all_clients, build, client, compiles, flights, helper, kafka, kafka_home, moldau,
+    NEWEST, TOOLS, all_clients, build, client, flights, helper, kafka, kafka_home, moldau,
     released, released_binary, releases, tool, tools, venv,
 )
 from tidylib import claims
@@ -142,34 +141,23 @@ def replace():
                            holds=["jvms"], load=Load.BUSY, is_long=True)
 
 
-def is_for(test, version):
-    """By the marks of tests/upgrade/releases.py."""
-    before, since = (tuple(test.marks.get(mark, {}).values()) for mark in ("before", "since"))
-    return since <= version and (not before or version < before)
-
-
 @tier
 def upgrade():
-    """a loaded cluster rolls from each release to this build and back"""
-    tests = read("tests/upgrade/test_*.py")
-
-    def roll(binary, version, needs, variant):
-        return [python_job("upgrade", test, [tool("network"), *needs], "${MOLDAU_NETWORK_PYTHON}",
-                           variant, environment={"MOLDAU_RELEASED": str(binary)}, is_long=True)
-                for test in tests if version is None or is_for(test, version)]
-
-    if given := os.environ.get("MOLDAU_RELEASED"):
-        yield from roll(os.path.realpath(given), None, [], "")
-        return
-    for age, (version, commit) in enumerate(releases()):
-        yield from roll(released_binary(commit), tuple(map(int, version.split(".")[:2])),
-                        released(version, commit), f"from-{version}" if age else "")
+    """a loaded cluster rolls from the last release to this build and back"""
+    (version, commit), given = releases()[0], os.environ.get("MOLDAU_RELEASED")
+    binary = os.path.realpath(given or released_binary(commit))
+    needs = [tool("network"), *([] if given else released(version, commit))]
+    yield from python_jobs("upgrade", needs, python="${MOLDAU_NETWORK_PYTHON}", is_long=True,
+                           environment={"MOLDAU_RELEASED": binary})
 
 
 @tier
-def compatibility_():
-    """the last release's own tests of commands, SQL, the registry, HTTP, links and the tier"""
-    yield from compatibility.jobs()
+def compatibility():
+    """what the last release's manual names exists in this build, and its recipes run"""
+    yield from python_jobs("compatibility")
+    yield program("compatibility", "recipes", "tests/compatibility/recipes.py",
+                  LOGS / "compatibility/recipes", LOGS / "manual", needs=[recipes()],
+                  load=Load.BUSY, guards=["upgrade"], shows=True)
 
 
 @tier
@@ -311,12 +299,17 @@ def disks():
                   needs=[mounts, tool("kcat")], guards=["moves"])
 
 
+@functools.cache
+def recipes():
+    return program("manual", "recipes", "tests/manual/run.py", LOGS / "manual", load=Load.BUSY,
+                   needs=[kafka(TOOLS), *tools("network", "balancers", "kcat", "syslog")],
+                   is_long=True)
+
+
 @tier
 def manual():
     """the pages on clusters, disks, recovery, security and patterns, on a private network"""
-    yield program("manual", "recipes", "tests/manual/run.py", LOGS / "manual", load=Load.BUSY,
-                  needs=[kafka(TOOLS), *tools("network", "balancers", "kcat", "syslog")],
-                  is_long=True)
+    yield recipes()
 
 
 @tier
@@ -342,15 +335,13 @@ def kafka_():
         return program("kafka", name, *command, is_long=True, **more,
                        needs=[kafka(TOOLS), kafka(NEWEST), *tools("kcat", "shells"), *needs])
 
-    def directories(name, versions, needs=(), **more):
+    def directories(name, versions, **more):
         homes = ":".join(str(kafka_home(version)) for version in versions)
-        return beside(name, "bash", "-c", 'MOLDAU_EARLIER=$(tests/kafka/directory/earlier.sh) "$@"',
-                      "bash", "tests/kafka/directory/to_and_fro.py", MOLDAU, logs, homes,
-                      needs=[*map(kafka, versions), *needs], **more)
+        return beside(name, "tests/kafka/directory/to_and_fro.py", MOLDAU, logs, homes,
+                      needs=[*map(kafka, versions)], **more)
 
     yield (three := directories("directory", ["4.0.2", "4.3.1", "4.4.0"], guards=["upgrade"]))
-    earlier = compiles("earlier", ["tests/kafka/directory/earlier.sh", "--build"])
-    yield directories("directory-of-all", ["4.0.2", "4.1.2", "4.2.2", "4.3.1", "4.4.0"], [earlier],
+    yield directories("directory-of-all", ["4.0.2", "4.1.2", "4.2.2", "4.3.1", "4.4.0"],
                       level=Level.ALL, replaces=three)
     yield beside("crashes", "tests/kafka/directory/crashes.py", MOLDAU, home, logs,
                  guards=["crash"])

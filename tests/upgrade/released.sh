@@ -55,7 +55,7 @@ keep() {
 turn_optimisation_off() {
   find "$1" \( -name '*.cmake' -o -name CMakeLists.txt \) \
     -exec sed -i -E 's/-O[1-3sz]\b/-O0/g; s/-g[1-3]\b/-g0/g' {} +
-  # Warnings cost time, and the first releases stop at those of a newer compiler.
+  # Warnings cost time.
   echo 'add_compile_options(-w)' >>"$1/cmake/toolchain.cmake"
 }
 
@@ -73,11 +73,6 @@ build_release() {
   mkdir "$tree"
   git archive "$commit" | tar -x -C "$tree"
   need_commands npm=npm
-  if [ "$MOLDAU_SYSTEM" != bookworm ]; then
-    # The first releases find only the libraries of Debian 12.
-    cp cmake/dependencies.cmake "$tree/cmake/"
-    cp src/platform/base/fmt_library.cc "$(find "$tree/src" -name fmt_library.cc)"
-  fi
   turn_optimisation_off "$tree"
   MOLDAU_ROOT=$tree "$tree/tools/build.sh" release moldau >&2
   store "$tree/build/release/moldau"

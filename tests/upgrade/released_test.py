@@ -14,7 +14,7 @@ FILES = {
     ".gitignore": "/build/\n",
     RELEASES: "",
     "cmake/toolchain.cmake": OPTIONS,
-    "tools/setup.sh": "MOLDAU_SYSTEM=bookworm\nneed_commands() { :; }\n",
+    "tools/setup.sh": "need_commands() { :; }\n",
     "tools/build.sh": '#!/bin/sh\ncd "$(dirname "$0")/.." &&\n'
                       "install -D cmake/toolchain.cmake build/release/moldau\n",
 }

@@ -1,22 +1,25 @@
 """The released binary that the tests run beside this build."""
 
 import os
-import re
-import subprocess
 
 RELEASED = os.environ["MOLDAU_RELEASED"]
 
 
-def version():
-    told = subprocess.run([RELEASED, "--version"], check=True, capture_output=True, text=True)
-    return tuple(map(int, re.search(r"(\d+)\.(\d+)", told.stdout).groups()))
+def start_released(cluster):
+    cluster.binary = RELEASED
+    for node in cluster:
+        node.command[0] = RELEASED
+    cluster.format()
+    cluster.start()
 
 
-def before(*release):
-    """Leaves a test out unless the binary is older than the release that brought its subject."""
-    return lambda test: test if version() < release else None
+def restart_as(cluster, node, binary):
+    node.stop()
+    node.command[0] = binary
+    cluster.start(node)
 
 
-def since(*release):
-    """Leaves a test out if the binary lacks its subject."""
-    return lambda test: test if version() >= release else None
+def wait_for_level(cluster, level):
+    cluster.wait(f"moldau.version is {level}", lambda: any(
+        (each["feature"], each["finalized"]) == ("moldau.version", level)
+        for each in cluster.query("cluster", "features")))

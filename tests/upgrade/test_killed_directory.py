@@ -4,10 +4,9 @@ from tests.cluster.test_deferred import (
     FIRST, ONE_CORE, expect_served, kill_with_deferred, write, write_until_deferred,
 )
 from tests.lib.harness import Cluster, guards
-from tests.upgrade.releases import RELEASED, since
+from tests.upgrade.releases import RELEASED
 
 
-@since(0, 11)
 @guards("upgrade")
 def test_a_release_serves_what_only_the_journal_has(folder):
     with Cluster(folder, 1, ONE_CORE | {"moldau.log.defer": "always"}) as cluster:

@@ -1,13 +1,12 @@
-"""This build notes who has ordered dead letters. The release must pass over that."""
+"""This build notes who has ordered dead letters. The release must take such a group."""
 
 from tests.lib.harness import expect
-from tests.upgrade.releases import RELEASED, since
-from tests.upgrade.test_rolling import Region, start_released
+from tests.lib.regions import Region
+from tests.upgrade.releases import RELEASED, start_released
 
 KEY = "errors.deadletterqueue.topic.name"
 
 
-@since(0, 9)
 def test_a_released_standby_and_controller_take_a_group_with_dead_letters(folder):
     # A principal that is bound to a region is noted also without ACLs.
     bound = {"moldau.residency.principals": "User:ANONYMOUS=eu"}

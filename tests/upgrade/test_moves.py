@@ -1,17 +1,17 @@
 """This build's commands move the partitions of brokers that run a release."""
 
-import os
 import subprocess
 
 from tests.cluster.test_resizing import BULK, SMALL, min_isr
 from tests.lib.harness import COMBINED, MOLDAU, Cluster, expect, guards
+from tests.upgrade.releases import RELEASED
 
 
 @guards("upgrade")
 def test_writes_go_on_while_a_released_leader_is_removed(folder):
     cluster = Cluster(folder, [COMBINED, "broker"], SMALL)
     for node in cluster:
-        node.command[0] = os.environ["MOLDAU_RELEASED"]
+        node.command[0] = RELEASED
     with cluster:
         cluster.create_topic("strict", 2, "--replication-factor", 1,
                              "--config", "min.insync.replicas=2")
@@ -31,6 +31,6 @@ def test_writes_go_on_while_a_released_leader_is_removed(folder):
                 cluster.wait("the minimum is restored", lambda: min_isr(cluster, "strict") == 2)
             finally:
                 process.kill()
-        # The broker may have ended already: from 0.2.0 on it does so when it is unregistered.
+        # The broker may have ended already: it does so when it is unregistered.
         cluster[2].destroy()
         cluster[2].process = None

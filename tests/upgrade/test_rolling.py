@@ -1,12 +1,10 @@
 """A loaded cluster, its edge and its mirror go from a release to this build, and back."""
 
-import os
-
 from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, guards
 from tests.lib.regions import Region, balancers, free_ports
+from tests.upgrade.releases import RELEASED, restart_as, start_released, wait_for_level
 from tests.upgrade.workload import PARTITIONS, Reader, TransactionalWriter, Writer, login
 
-RELEASED = os.environ["MOLDAU_RELEASED"]
 TOPICS = ("direct", "edge", "transactions")
 RECORDS_AFTER_RESTART_MIN = 300
 SCRAM = {"sasl.enabled.mechanisms": "SCRAM-SHA-512"}
@@ -29,14 +27,6 @@ def add_listener(cluster, name):
     for node, port in zip(cluster, ports, strict=True):
         node.settings["listeners"] += f",{name}://127.0.0.1:{port}"
     return ports
-
-
-def start_released(cluster):
-    cluster.binary = RELEASED
-    for node in cluster:
-        node.command[0] = RELEASED
-    cluster.format()
-    cluster.start()
 
 
 def add_user(cluster, user):
@@ -83,9 +73,7 @@ def wait_for_progress(cluster, mirror, clients):
 
 def restart(cluster, node, binary):
     """The steps of "Rolling restart" in docs/operating/cluster.md."""
-    node.stop()
-    node.command[0] = binary
-    cluster.start(node)
+    restart_as(cluster, node, binary)
     cluster.wait("the cluster is healthy", lambda: all(
         "healthy" in cluster.run("cluster", via=each).stdout for each in cluster))
     # Otherwise the node would lead nothing until the next one stops.
@@ -147,6 +135,8 @@ def upgrade_and_roll_back(folder, dynamic, controller_first):
                 clients = (direct, far, transactional, reader)
                 wait_for_progress(cluster, mirror, clients)
                 roll(cluster, mirror, edge, clients, MOLDAU, controller_first)
+                for each in (cluster, mirror):
+                    wait_for_level(each, 9)
                 add_state(cluster)
                 roll(cluster, mirror, edge, clients, RELEASED, controller_first)
             cluster.wait("the group has read all",

@@ -8,8 +8,8 @@ import contextlib
 import time
 
 from tests.lib.harness import COMBINED, MOLDAU, Cluster, CommandError, expect, guards
-from tests.upgrade.releases import since
-from tests.upgrade.test_rolling import expect_records, read, start_released
+from tests.upgrade.releases import start_released
+from tests.upgrade.test_rolling import expect_records, read
 from tests.upgrade.workload import PARTITIONS, Reader, TransactionalWriter, Writer
 
 REGIONS = "eu", "us", "asia"
@@ -147,7 +147,6 @@ class Drill:
 
 
 @guards("lost-rack", "moves", "upgrade")
-@since(0, 19)
 def test_three_sites_are_upgraded_grow_and_outlive_a_node_and_a_site(folder):
     cluster = Cluster(folder, [COMBINED] * 3 + ["broker"] * 3, SETTINGS, dynamic=True, start=False)
     for node, rack in zip(cluster, [f"{region}/{zone}" for zone in "ab" for region in REGIONS],
