@@ -246,7 +246,7 @@ function(add_benchmarks module)
   endforeach()
 endfunction()
 
-# tests.list in the build folder: "tier binary arguments", one a line. tests/tiers/ reads it.
+# tests.list in the build folder: "tier binary arguments", one a line. tests/runner/ reads it.
 function(write_test_list)
   get_property(tests GLOBAL PROPERTY MOLDAU_TESTS)
   list(SORT tests)

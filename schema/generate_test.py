@@ -8,7 +8,6 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE))
 
 from generator import codec, header, tag_codec, tag_docs, tag_header  # noqa: E402
 from generator.model import SchemaError  # noqa: E402

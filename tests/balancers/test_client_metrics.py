@@ -5,7 +5,8 @@ import gzip
 import json
 import subprocess
 
-from tests.lib.balancers import ROOT, Balanced, Edge, Process, add_listener
+from tests import ROOT
+from tests.lib.balancers import Balanced, Edge, Process, add_listener
 from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, kafka_tool, thorough
 from tests.lib.messages import Connection
 

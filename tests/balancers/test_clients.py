@@ -4,8 +4,9 @@ import concurrent.futures
 import os
 import subprocess
 
+from tests import ROOT
 from tests.clients import matrix
-from tests.lib.balancers import ROOT, Balanced, stream_through
+from tests.lib.balancers import Balanced, stream_through
 from tests.lib.harness import expect, guards, thorough
 from tests.suites import judge
 

@@ -3,16 +3,18 @@
 import concurrent.futures
 import random
 import socket
-import struct
 import subprocess
 import time
 
-from tests.lib import ports, segments
+from tests import ROOT
+from tests.lib import ports
 from tests.lib.balancers import (
-    ROOT, Edge, add_listener, make_certificates, moldau, scram_client, stores, stream_through,
-    wait_until, write_properties,
+    Edge, add_listener, make_certificates, moldau, scram_client, stores, stream_through, wait_until,
+    write_properties,
 )
+from tests.lib.batches import batch
 from tests.lib.harness import WAIT_SECONDS_MAX, Cluster, expect, guards
+from tests.lib.messages import request
 
 OPEN_TO_EDGES = {"moldau.edge.principals": "User:ANONYMOUS"}
 RECEIVED = "moldau_edge_link_received_bytes_total"
@@ -49,17 +51,12 @@ def test_a_client_that_sends_with_acks_0_and_leaves_at_once_loses_nothing(folder
         cluster.start()
         cluster.create_topic("t", 1)
         cluster.run("produce", "t", "--no-idempotence", text="a\n")
-        segment = next((cluster[1].data / "t-0").glob("*.log"))
-        batch = segment.read_bytes()[:next(segments.batches(segment)).size]
-        versions = struct.pack(">hhih", 18, 0, 1, -1)
-        produce = struct.pack(">hhihhhi", 0, 3, 2, -1, -1, 0, 30000)
-        produce += struct.pack(">ih1siii", 1, 1, b"t", 1, 0, len(batch)) + batch
+        produce = request("Produce", 3, acks=0, name="t", records=batch(b"a"))
         with Edge(folder, servers).start() as edge:
             # The broker finds the requests and the end of their stream together.
             cluster[1].pause()
             with socket.create_connection(("127.0.0.1", edge.port), WAIT_SECONDS_MAX) as client:
-                client.sendall(b"".join(struct.pack(">i", len(request)) + request
-                                        for request in [versions] + 20 * [produce]))
+                client.sendall(request("ApiVersions", 0) + 20 * produce)
                 client.shutdown(socket.SHUT_WR)
                 expect(client.recv(1), "the edge does not respond to ApiVersions")
                 time.sleep(0.5)

@@ -1,19 +1,13 @@
 """Lookups, forks and erasures through a routed listener and an edge. Other clients hear nothing."""
 
-import socket
-import struct
-
 from tests.lib.balancers import Edge, add_listener, moldau
 from tests.lib.harness import Cluster, expect
+from tests.lib.messages import Connection
 
 
 def advertised_keys(port):
-    with socket.create_connection(("127.0.0.1", port), 30) as connection:
-        request = struct.pack(">hhih", 18, 0, 1, -1)
-        connection.sendall(struct.pack(">i", len(request)) + request)
-        with connection.makefile("rb") as stream:
-            response = stream.read(struct.unpack(">i", stream.read(4))[0])
-    return [key for key, _, _ in struct.iter_unpack(">hhh", response[10:])]
+    with Connection(port) as connection:
+        return [each["api_key"] for each in connection.call("ApiVersions", 0)["api_keys"]]
 
 
 def test_keys_are_looked_up_and_forked_where_clients_see_one_broker(folder):

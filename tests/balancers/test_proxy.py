@@ -11,8 +11,9 @@ from tests.lib.balancers import (
     BALANCER_HOST, PROXIED, Balanced, Haproxy, add_listener, moldau, wait_until,
 )
 from tests.lib.harness import MOLDAU, Cluster, expect, guards
+from tests.lib.messages import request
 
-API_VERSIONS = struct.pack(">ihhih", 10, 18, 0, 7, -1)
+API_VERSIONS = request("ApiVersions", 0)
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 
@@ -32,7 +33,7 @@ def connect(port, source=BALANCER_HOST):
 def is_served(connection, sent):
     try:
         connection.sendall(sent)
-        return connection.recv(8, socket.MSG_WAITALL)[4:] == struct.pack(">i", 7)
+        return connection.recv(8, socket.MSG_WAITALL)[4:] == API_VERSIONS[8:12]  # Correlation id.
     except ConnectionError:
         return False
 

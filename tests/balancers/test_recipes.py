@@ -8,8 +8,9 @@ import select
 import shutil
 import socket
 
+from tests import ROOT
 from tests.lib import ports
-from tests.lib.balancers import ROOT, Process, add_listener, moldau, stream_through
+from tests.lib.balancers import Process, add_listener, moldau, stream_through
 from tests.lib.harness import Cluster, expect, guards, thorough
 
 MANUAL = ROOT / "docs" / "operating" / "one-address.md"

@@ -108,15 +108,14 @@ def flood(connections, request, sampler):
 def jump(bench, row, topic):
     request = wire.end_offsets_request(topic, range(TOPIC.partitions))
     with contextlib.ExitStack() as stack:
-        connections = [stack.enter_context(wire.connect(bench.broker.port))
-                       for _ in range(CONNECTIONS)]
-        for connection in connections:
-            response_bytes = len(wire.ask(connection, request)) + 8
-            connection.setblocking(False)
+        clients = [stack.enter_context(wire.connect(bench.broker.port)) for _ in range(CONNECTIONS)]
+        for client in clients:
+            response_bytes = len(client.exchange(request)) + 8
+            client.socket.setblocking(False)
         time.sleep(bench.chosen.seconds or IDLE_SECONDS)
         sampler = stack.enter_context(Sampler(bench.broker.pid))
         own = time.process_time()
-        received = flood(connections, request, sampler)
+        received = flood([client.socket for client in clients], request, sampler)
         own = time.process_time() - own
         samples = sampler.of_loops()
     bench.add(row, SECOND_THREAD, seconds_until(samples, has_second_thread) * 1000)

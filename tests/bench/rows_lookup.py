@@ -2,14 +2,13 @@
 
 import json
 import random
-import socket
 import struct
 import time
 
 from tests.bench import wire
 from tests.bench.feature_row import FeatureRow, Target
+from tests.lib.messages import frame
 
-LOOK_UP_KEYS = 32100
 KEYS, PARTITIONS, SECONDS = 10_000_000, 4, 5
 FORK_BYTES = 10 * 10**9
 MEMORY = "memory of the node, MB"
@@ -47,12 +46,10 @@ def compact(data):
 def look_up(connection, topic, key):
     """One key in a request, for all partitions, as `moldau get` sends it."""
     partitions = b"".join(struct.pack(">iqx", index, -1) for index in range(PARTITIONS))
-    request = (struct.pack(">hhihx", LOOK_UP_KEYS, 0, 1, -1) + compact(topic.encode()) +
-               struct.pack(">qiB", -1, 2000, 2) + compact(key) + bytes([0, PARTITIONS + 1]) +
-               partitions + b"\0")
-    connection.sendall(struct.pack(">i", len(request)) + request)
-    (size,) = struct.unpack(">i", wire.read_exactly(connection, 4))
-    if key[::-1] not in wire.read_exactly(connection, size):
+    # By hand, since the schemas' writer would add to the measured time.
+    body = (compact(topic.encode()) + struct.pack(">qiB", -1, 2000, 2) + compact(key) +
+            bytes([0, PARTITIONS + 1]) + partitions + b"\0")
+    if key[::-1] not in connection.exchange(frame("LookUpKeys", 0, body)):
         raise wire.WireError(f"no value of {key.decode()}")
 
 
@@ -73,7 +70,7 @@ def measure_lookups(bench, row):
             while cached.read(1 << 24):
                 pass
     chance, times = random.Random(1), []
-    with socket.create_connection(("127.0.0.1", bench.broker.port), 30) as connection:
+    with wire.connect(bench.broker.port) as connection:
         before = working_seconds(bench.broker)
         until = time.monotonic() + (bench.chosen.seconds or SECONDS)
         while (began := time.monotonic()) < until:

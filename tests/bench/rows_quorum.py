@@ -6,15 +6,14 @@ heartbeat: from the loop of its connection to loop 0 and back, without the disk.
 
 import concurrent.futures
 import contextlib
-import struct
 import threading
 import time
 
-from tests.bench import rows_cluster, simulated_brokers, wire
+from tests.bench import rows_cluster, wire
 from tests.bench.feature_row import FeatureRow, Load, Target
+from tests.lib.messages import request
 
-DESCRIBE_QUORUM = wire.frame(55, 0, b"\0\2" + simulated_brokers.compact("__cluster_metadata") +
-                             b"\2" + struct.pack(">i3x", 0))
+DESCRIBE_QUORUM = request("DescribeQuorum", 0, topic_name="__cluster_metadata")
 PROBE_SECONDS = 0.01
 POLL_SECONDS = 0.5  # A scrape is work for loop 0.
 COMPACTED = Load("compacted", size=100, partitions=4, options={"-keyed": True})
@@ -30,11 +29,11 @@ def probe(port, ended):
     waits = []
     while not ended.is_set():
         # A node that restarts is probed from its first response on.
-        with contextlib.suppress(ConnectionError, wire.WireError), wire.connect(port) as connection:
-            wire.ask(connection, DESCRIBE_QUORUM)
+        with contextlib.suppress(ConnectionError), wire.connect(port) as connection:
+            connection.exchange(DESCRIBE_QUORUM)
             while not ended.wait(PROBE_SECONDS) or not waits:
                 began = time.monotonic()
-                wire.ask(connection, DESCRIBE_QUORUM)
+                connection.exchange(DESCRIBE_QUORUM)
                 wait = time.monotonic() - began
                 waits += [wait - missed * PROBE_SECONDS
                           for missed in range(int(wait / PROBE_SECONDS) + 1)]

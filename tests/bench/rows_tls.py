@@ -10,6 +10,7 @@ import types
 
 from tests.bench.feature_row import FeatureRow, Target
 from tests.lib import ports
+from tests.lib.messages import request
 
 SECONDS, SHAKERS = 4, 4
 PRODUCED, CONSUMED = "produce: broker CPU, us a record", "consume: broker CPU, us a record"
@@ -39,13 +40,14 @@ def shake_hands(port, seconds):
     """Full handshakes, each with one ApiVersions. The client checks nothing, to cost little."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    versions = request("ApiVersions", 0)
     count, until = 0, time.monotonic() + seconds
     while time.monotonic() < until:
         plain = socket.create_connection(("127.0.0.1", port), timeout=30)
         plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         plain.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         with context.wrap_socket(plain) as connection:
-            connection.sendall(struct.pack(">ihhih", 10, 18, 0, 1, -1))
+            connection.sendall(versions)
             count += bool(connection.recv(4096))
     return count
 

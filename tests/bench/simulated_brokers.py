@@ -2,13 +2,12 @@
 
 import os
 import socket
-import struct
 import threading
 import time
 
 from tests.bench import brokers, wire
+from tests.lib.messages import error_of
 
-CREATE_TOPICS, REGISTRATION, HEARTBEAT = 19, 62, 63
 TOPIC_ALREADY_EXISTS = 36
 HEARTBEAT_SECONDS = 0.5
 RETRY_SECONDS = 0.01
@@ -19,38 +18,34 @@ FEATURES = ["metadata.version", "kraft.version", "eligible.leader.replicas.versi
             "moldau.version", "moldau.synced.writes"]
 
 
-def compact(text):
-    return bytes([len(text) + 1]) + text.encode()
-
-
 class Quorum:
     """Finds the active controller among these ports."""
 
     def __init__(self, ports):
         self.ports, self.active = ports, ports[0]
 
-    def ask(self, api_key, version, body, error_at, accepted=(0,)):
-        """The first response with an accepted error code at that position."""
+    def ask(self, api, version, accepted=(0,), **given):
+        """The first response with an accepted error code."""
         deadline, last = time.monotonic() + WAIT_SECONDS_MAX, None
         while time.monotonic() < deadline:
             for port in sorted(self.ports, key=lambda each: each != self.active):
                 try:
-                    response = wire.exchange(port, api_key, version, body)
-                except (OSError, wire.WireError) as error:
+                    with wire.connect(port) as connection:
+                        response = connection.call(api, version, **given)
+                except OSError as error:
                     last = error
                     continue
-                (last,) = struct.unpack_from(">h", response, error_at)
-                if last in accepted:
+                if (last := error_of(response)) in accepted:
                     self.active = port
                     return response
             time.sleep(RETRY_SECONDS)
-        raise wire.WireError(f"no controller took request {api_key}: {last}")
+        raise wire.WireError(f"no controller took {api}: {last}")
 
     def create_topic(self, name, partitions):
         """Returns when the topic is committed. It has three replicas."""
-        body = (struct.pack(">i", 1) + wire.string(name) +
-                struct.pack(">ihiii?", partitions, 3, 0, 0, WAIT_SECONDS_MAX * 1000, False))
-        self.ask(CREATE_TOPICS, 4, body, 10 + len(name), (0, TOPIC_ALREADY_EXISTS))
+        self.ask("CreateTopics", 4, (0, TOPIC_ALREADY_EXISTS), name=name, num_partitions=partitions,
+                 replication_factor=3, assignments=[], configs=[],
+                 timeout_ms=WAIT_SECONDS_MAX * 1000)
 
 
 class SimulatedBroker:
@@ -60,13 +55,13 @@ class SimulatedBroker:
         self.quorum, self.id = quorum, broker_id
         # Controllers connect to a broker to see that it lives.
         self.listener = socket.create_server(("127.0.0.1", 0))
-        features = b"".join(compact(name) + struct.pack(">hhx", 0, 1000) for name in FEATURES)
-        body = (struct.pack(">xi", broker_id) + compact(brokers.CLUSTER_ID) + os.urandom(16) +
-                b"\2" + compact("PLAINTEXT") + compact("127.0.0.1") +
-                struct.pack(">Hhx", self.listener.getsockname()[1], 0) +
-                bytes([len(FEATURES) + 1]) + features +
-                b"\0\0\2" + os.urandom(16) + struct.pack(">qx", -1))  # no rack, one directory
-        (self.epoch,) = struct.unpack_from(">q", quorum.ask(REGISTRATION, 4, body, 5), 7)
+        host, port = self.listener.getsockname()
+        self.epoch = quorum.ask(
+            "BrokerRegistration", 4, broker_id=broker_id, cluster_id=brokers.CLUSTER_ID,
+            incarnation_id=os.urandom(16), log_dirs=[os.urandom(16)],
+            listeners=[{"name": "PLAINTEXT", "host": host, "port": port}],
+            features=[{"name": name, "max_supported_version": 1000} for name in FEATURES],
+        )["broker_epoch"]
         self.longest_wait = 0.0
         self.heartbeat()
         self.ended = threading.Event()
@@ -75,11 +70,11 @@ class SimulatedBroker:
 
     def heartbeat(self, want_fence=False):
         """Whether the broker is fenced. A change is committed before the response."""
-        body = struct.pack(">xiqq??x", self.id, self.epoch, CAUGHT_UP, want_fence, False)
         began = time.monotonic()
-        response = self.quorum.ask(HEARTBEAT, 0, body, 5)
+        response = self.quorum.ask("BrokerHeartbeat", 0, broker_id=self.id, broker_epoch=self.epoch,
+                                   current_metadata_offset=CAUGHT_UP, want_fence=want_fence)
         self.longest_wait = max(self.longest_wait, time.monotonic() - began)
-        return bool(response[8])
+        return response["is_fenced"]
 
     def run(self):
         while not self.ended.wait(HEARTBEAT_SECONDS):

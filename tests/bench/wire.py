@@ -1,12 +1,16 @@
-"""The few Kafka requests that the comparison sends itself, in versions without tagged fields."""
+"""The few Kafka requests that the comparison sends itself.
+
+ListOffsets and Metadata are read by hand: the schemas' reader would add to the measured times.
+"""
 
 import collections
-import socket
 import struct
 import time
 
+from tests.lib.batches import batch
+from tests.lib.messages import Connection, request, encode, frame
+
 ANSWER_SECONDS_MAX = 30
-PRODUCE, LIST_OFFSETS, METADATA, API_VERSIONS = 0, 2, 3, 18
 LATEST = -1
 
 Partition = collections.namedtuple("Partition", "index leader isr")
@@ -17,35 +21,13 @@ class WireError(Exception):
 
 
 def connect(port, timeout=ANSWER_SECONDS_MAX):
-    return socket.create_connection(("127.0.0.1", port), timeout)
+    return Connection(port, timeout=timeout).open()
 
 
-def frame(api_key, version, body):
-    request = struct.pack(">hhih", api_key, version, 1, -1) + body
-    return struct.pack(">i", len(request)) + request
-
-
-def ask(connection, request):
-    """The body of the response to a frame."""
-    connection.sendall(request)
-    (size,) = struct.unpack(">i", read_exactly(connection, 4))
-    return read_exactly(connection, size)[4:]
-
-
-def exchange(port, api_key, version, body, timeout=ANSWER_SECONDS_MAX):
+def exchange(port, data, timeout=ANSWER_SECONDS_MAX):
     """One request on a connection of its own; the answer's body."""
     with connect(port, timeout) as connection:
-        return ask(connection, frame(api_key, version, body))
-
-
-def read_exactly(connection, size):
-    parts = b""
-    while len(parts) < size:
-        part = connection.recv(size - len(parts))
-        if not part:
-            raise WireError("connection closed in mid-answer")
-        parts += part
-    return parts
+        return connection.exchange(data)
 
 
 def wait_for_answer(port, started, seconds_max, alive):
@@ -53,28 +35,23 @@ def wait_for_answer(port, started, seconds_max, alive):
     while time.monotonic() - started < seconds_max:
         alive()
         try:
-            exchange(port, API_VERSIONS, 0, b"", 5)
+            exchange(port, request("ApiVersions", 0), 5)
             return time.monotonic() - started
-        except (OSError, WireError):
+        except OSError:
             time.sleep(0.001)
     raise WireError(f"no answer within {seconds_max} s")
 
 
-def string(text):
-    return struct.pack(">h", len(text)) + text.encode()
-
-
 def end_offsets_request(topic, indexes):
-    body = struct.pack(">ii", -1, 1) + string(topic) + struct.pack(">i", len(indexes))
-    return frame(LIST_OFFSETS, 1,
-                 body + b"".join(struct.pack(">iq", index, LATEST) for index in indexes))
+    head = encode("ListOffsets", 1, replica_id=-1, name=topic, partitions=[])[:-4]
+    return frame("ListOffsets", 1, head + struct.pack(">i", len(indexes)) +
+                 b"".join(struct.pack(">iq", index, LATEST) for index in indexes))
 
 
 def end_offsets(port, topic, indexes):
     """The sum of the partitions' end offsets; WireError while one of them has none to give."""
     partitions = len(indexes)
-    with connect(port) as connection:
-        answer = ask(connection, end_offsets_request(topic, indexes))
+    answer = exchange(port, end_offsets_request(topic, indexes))
     at = 4 + 2 + len(topic)
     (count,) = struct.unpack_from(">i", answer, at)
     if count != partitions:
@@ -124,8 +101,8 @@ class Fields:
 
 def metadata(port, topic=None):
     """The ids of the brokers, and the topic's partitions."""
-    topics = struct.pack(">i", 1) + string(topic) if topic else struct.pack(">i", 0)
-    fields = Fields(exchange(port, METADATA, 4, topics + b"\0"))
+    fields = Fields(exchange(port, request("Metadata", 4, allow_auto_topic_creation=False,
+                                           topics=[{"name": topic}] if topic else [])))
     brokers, partitions = [], []
     for _ in range(fields.take("4xi")):
         brokers.append(fields.take("i"))
@@ -143,28 +120,18 @@ def metadata(port, topic=None):
     return brokers, partitions
 
 
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = (crc >> 1) ^ (0x82F63B78 if crc & 1 else 0)
-    return crc ^ 0xFFFFFFFF
-
-
-def batch_of_one():
-    now = int(time.time() * 1000)
-    record = b"\x0e\0\0\0\x01\x02x\0"  # no key, the value x
-    checked = struct.pack(">hiqqqhii", 0, 0, now, now, -1, -1, -1, 1) + record
-    return struct.pack(">qiibI", 0, 9 + len(checked), -1, 2, crc32c(checked)) + checked
+def produce_to(port, topic, indexes):
+    """One record to each partition, with acks=all. The error code of each."""
+    with connect(port) as connection:
+        response = connection.call(
+            "Produce", 3, acks=-1, timeout_ms=ANSWER_SECONDS_MAX * 1000, name=topic,
+            records=batch(b"x"), partition_data=[{"index": index} for index in indexes])
+    return {each["index"]: each["error_code"]
+            for each in response["responses"][0]["partition_responses"]}
 
 
 def produce(port, topic, index):
     """One record with acks=all. True when it is acknowledged; WireError when it is not."""
-    batch = batch_of_one()
-    body = (struct.pack(">hhii", -1, -1, ANSWER_SECONDS_MAX * 1000, 1) + string(topic) +
-            struct.pack(">iii", 1, index, len(batch)) + batch)
-    (error,) = struct.unpack_from(">h", exchange(port, PRODUCE, 3, body), 14 + len(topic))
-    if error != 0:
+    if error := produce_to(port, topic, [index])[index]:
         raise WireError(f"Produce: error {error}")
     return True

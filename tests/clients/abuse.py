@@ -19,7 +19,6 @@ import struct
 import subprocess
 import threading
 import time
-import urllib.request
 
 from tests.lib.node import MOLDAU, Node
 
@@ -159,8 +158,7 @@ def judge_good_client(node, calm, checks, when):
 
 def memory_beside_budgets_mb(node):
     """What the node occupies, without requests, answers and recent batches: these have limits."""
-    with urllib.request.urlopen(f"http://127.0.0.1:{node.http}/metrics", timeout=10) as page:
-        text = page.read().decode()
+    _, text = node.get("/metrics")
     held = re.findall(r'^moldau_memory_bytes\{.*owner="(?:requests|answers|tail_cache)"\} (\S+)$',
                       text, re.MULTILINE)
     return node.resident_mb() - sum(map(float, held)) / (1 << 20)

@@ -23,6 +23,7 @@ import subprocess
 import sys
 
 from tests.clients import abuse, frameworks, groups, stream
+from tests.lib import outcomes
 from tests.lib.node import Node, NodeError
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -34,17 +35,8 @@ SURFACES = {
 COUNT = re.compile(r"^(\d+) passed, (\d+) failed", re.MULTILINE)
 
 
-class Checks:
-    """Counts and prints checks; the counts of client programs are added."""
-
-    def __init__(self):
-        self.passed = self.failed = 0
-
-    def check(self, name, good, detail=""):
-        self.passed += bool(good)
-        self.failed += not good
-        print(f"{'ok  ' if good else 'FAIL'} {name}" + ("" if good else f": {detail}"), flush=True)
-        return good
+class Checks(outcomes.Checks):
+    """The counts of client programs are added."""
 
     def add(self, output, status):
         counts = COUNT.findall(output)

@@ -2,9 +2,9 @@
 
 import collections
 
-from tests.cluster.share_wire import ask, batch
+from tests.lib.batches import batch
 from tests.lib.harness import CommandError
-from tests.lib.messages import Reader, leaves, own_message
+from tests.lib.messages import Reader, ask, error_of, message_of
 
 
 def take_cut(node, pattern, known=0, groups=".*"):
@@ -15,7 +15,7 @@ def take_cut(node, pattern, known=0, groups=".*"):
         raise CommandError(response["error_message"])
     if not response["cut"]:
         return None
-    message = own_message("data", "Cut")
+    message = message_of("Cut")
     cut = Reader(response["cut"], message, 0).structure(message.body)
     names = {each["topic_id"]: each["name"]
              for each in ask(node, "Metadata", 12, topics=None)["topics"]}
@@ -35,7 +35,7 @@ class Transactions:
     def insist(self, node, api, version, **given):
         def attempt():
             response = ask(node, api, version, **self.producer, **given)
-            if any(value for path, value in leaves(response) if path.endswith("error_code")):
+            if error_of(response):
                 raise CommandError(str(response))
             return response
 

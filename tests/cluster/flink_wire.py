@@ -1,11 +1,14 @@
 """The requests of Flink's exactly-once sink, which takes a new transactional id for each subtask
-and checkpoint. Many transactions are under way at once, so that days pass in minutes."""
+and checkpoint. Many transactions are under way at once, so that days pass in minutes. The
+schemas' writer is too slow for that."""
 
 import contextlib
-import functools
 import socket
 import struct
 import time
+
+from tests.lib.batches import batch
+from tests.lib.messages import sized
 
 PRODUCE, FIND_COORDINATOR, INIT_PRODUCER_ID, ADD_PARTITIONS, END_TXN = 0, 10, 22, 24, 26
 SUBTASKS = 8
@@ -15,8 +18,6 @@ WAIT_SECONDS_MAX = 60
 PASSING = (14, 51)
 # Also: the coordinator is not elected yet.
 STARTING = (*PASSING, 15, 16)
-CRC_TABLE = [functools.reduce(lambda crc, _: crc >> 1 ^ 0x82F63B78 * (crc & 1), range(8), byte)
-             for byte in range(256)]
 
 
 def string(text):
@@ -28,13 +29,7 @@ def id_of(number):
 
 
 def sized_batch(producer):
-    now = time.time_ns() // 1_000_000
-    checked = struct.pack(">hiqq10sii", 16, 0, now, now, producer, 0, 1) + b"\x0e\0\0\0\1\2x\0"
-    crc = 0xFFFFFFFF
-    for byte in checked:
-        crc = crc >> 8 ^ CRC_TABLE[crc & 255 ^ byte]
-    batch = struct.pack(">qiibI", 0, 9 + len(checked), -1, 2, crc ^ 0xFFFFFFFF) + checked
-    return struct.pack(">i", len(batch)) + batch
+    return sized(batch(b"x", producer=(*struct.unpack(">qh", producer), 0), transactional=True))
 
 
 class ResponseError(Exception):
@@ -97,9 +92,9 @@ class Sink(contextlib.ExitStack):
     def produce(self, producers):
         """One record to each partition."""
         terms = struct.pack(">hi", -1, 1000 * WAIT_SECONDS_MAX) + self.topic
-        batches = {number: sized_batch(producer) for number, producer in producers.items()}
-        self.ask(PRODUCE, {number: string(id_of(number)) + terms + batch.join(self.indexes) + batch
-                           for number, batch in batches.items()},
+        records = {number: sized_batch(producer) for number, producer in producers.items()}
+        self.ask(PRODUCE, {number: string(id_of(number)) + terms + each.join(self.indexes) + each
+                           for number, each in records.items()},
                  f">{len(self.topic)}x" + "4xh16x" * len(self.indexes))
 
     def commit(self, producers, passing=PASSING):

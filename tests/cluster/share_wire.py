@@ -5,7 +5,7 @@ import struct
 
 from tests.lib.batches import batch
 from tests.lib.harness import expect
-from tests.lib.messages import Connection
+from tests.lib.messages import Connection, ask
 
 GAP, ACCEPT, RELEASE, REJECT, RENEW = range(5)
 NOT_LEADER, INVALID_REQUEST, POLICY_VIOLATION, INVALID_RECORD_STATE = 6, 42, 44, 121
@@ -16,14 +16,6 @@ FAST = {"group.share.min.record.lock.duration.ms": 1000, "group.share.assignment
 
 def port_of(node):
     return int(node.bootstrap.rsplit(":", 1)[1])
-
-
-def ask(node, api, version, **given):
-    connection = Connection(port_of(node))
-    try:
-        return connection.ask(api, version, **given)
-    finally:
-        connection.close()
 
 
 class Queue:

@@ -1,7 +1,6 @@
 """What an operator sees of a wrong clock, and of machines that were paused."""
 
 import concurrent.futures
-import contextlib
 import json
 import socket
 import subprocess
@@ -9,7 +8,8 @@ import threading
 import time
 import urllib.request
 
-from tests.cluster.test_finished_producers import Producer, messages
+from tests.cluster.test_finished_producers import Producer
+from tests.lib import messages
 from tests.lib.harness import Cluster, expect, guards
 from tests.lib.ports import free_ports
 
@@ -201,7 +201,7 @@ def test_no_batch_overtakes_one_that_waits_for_the_time(folder):
         cluster.start()
         cluster.create_topic("out", 1, "--config", "message.timestamp.type=LogAppendTime")
         leader = cluster.leader("out")
-        with contextlib.closing(messages.Connection(int(leader.bootstrap.split(":")[1]))) as link:
+        with messages.Connection(leader.bootstrap) as link:
             producer = Producer(cluster, link, None)
             switches[leader.id].touch()
             # Two batches are in flight, and the first one's timeout ends before the decision.

@@ -6,9 +6,11 @@ import pathlib
 import socket
 import time
 
-from tests.cluster.share_wire import Connection, ask, batch, port_of
+from tests.cluster.share_wire import port_of
 from tests.lib.balancers import add_listener
+from tests.lib.batches import batch
 from tests.lib.harness import COMBINED, WAIT_SECONDS_MAX, Cluster, CommandError, expect, guards
+from tests.lib.messages import Connection, ask
 
 SETTINGS = {"moldau.cores": 2, "auto.leader.rebalance.enable": "false"}
 # Nothing reports that a broker will not act. One that is cut off acts within 7 s.

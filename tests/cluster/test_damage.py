@@ -2,8 +2,9 @@
 
 import time
 
-from tests.cluster.share_wire import FAST, Member, Queue, ask, port_of
+from tests.cluster.share_wire import FAST, Member, Queue, port_of
 from tests.lib.harness import Cluster, expect, guards
+from tests.lib.messages import ask
 
 HOUR_MS = 3_600_000
 

@@ -8,8 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 from confluent_kafka import Producer
 
 from tests.cluster.erasing import COMPACTED, erase, holders, remains, secret
-from tests.cluster.share_wire import ask
 from tests.lib.harness import WAIT_SECONDS_MAX, Cluster, expect, guards
+from tests.lib.messages import ask
 
 # Nothing but the erasure removes a record within the test's time.
 SETTINGS = {"log.cleaner.backoff.ms": 3_600_000, "log.segment.delete.delay.ms": 3_600_000,

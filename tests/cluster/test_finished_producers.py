@@ -3,12 +3,11 @@
 import contextlib
 import itertools
 import re
-import struct
 
 from tests.clients import stream
-from tests.lib import messages
-from tests.lib.batches import crc32c
+from tests.lib.batches import batch
 from tests.lib.harness import MOLDAU, ROOT, Cluster, expect, guards
+from tests.lib.messages import Connection
 
 PARTITIONS = range(50)
 SETTINGS = {"moldau.producer.state.bytes": 1 << 20, "moldau.cores": 1,
@@ -40,12 +39,11 @@ class Producer:
 
     def send(self, sequence=0, partitions=(0,), epoch=None, **fields):
         """The highest error code, and the offset in the first partition."""
-        rest = struct.pack(">hiqqqhii", 16 * bool(self.name), 0, -1, -1, self.id,
-                           self.epoch if epoch is None else epoch, sequence, 1) + b"\14\0\0\0\1\1\0"
-        batch = struct.pack(">qiibI", 0, len(rest) + 9, 0, 2, crc32c(rest)) + rest
+        records = batch(None, transactional=bool(self.name), timestamp=-1,
+                        producer=(self.id, self.epoch if epoch is None else epoch, sequence))
         results = self.ask(
             "Produce", 12 if self.version == 2 else 9, transactional_id=self.name, acks=-1,
-            name="out", records=batch, partition_data=[{"index": each} for each in partitions],
+            name="out", records=records, partition_data=[{"index": each} for each in partitions],
             **fields,
         )["responses"][0]["partition_responses"]
         return max(each["error_code"] for each in results), results[0]["base_offset"]
@@ -66,8 +64,7 @@ class Producer:
 def test_nothing_is_stored_twice_and_idle_producers_continue(folder):
     # Without verification only the partition would fence a zombie.
     settings = SETTINGS | {"transaction.partition.verification.enable": "false"}
-    with Cluster(folder, 1, settings) as cluster, contextlib.closing(
-            messages.Connection(int(cluster[1].bootstrap.split(":")[1]))) as connection:
+    with Cluster(folder, 1, settings) as cluster, Connection(cluster[1].bootstrap) as connection:
         cluster.create_topic("out", len(PARTITIONS))
         connection.ask("FindCoordinator", 1, key="old", key_type=1)
         plain, old, new, zombie = (Producer(cluster, connection, *each) for each in (
@@ -91,8 +88,7 @@ def test_nothing_is_stored_twice_and_idle_producers_continue(folder):
 
         cluster[1].stop()
         cluster.start(cluster[1])
-        with contextlib.closing(
-                messages.Connection(int(cluster[1].bootstrap.split(":")[1]))) as connection:
+        with Connection(cluster[1].bootstrap) as connection:
             Producer(cluster, connection, "after-the-restart").transact()
             zombie.ask = connection.ask
             expect(zombie.send(1)[0] == FENCED, "a restart lets the zombie in")
@@ -132,8 +128,7 @@ def writers(cluster):
 
 @guards("crash")
 def test_each_client_waits_for_room_and_keeps_its_order(folder):
-    with Cluster(folder, 1, SETTINGS) as cluster, contextlib.closing(
-            messages.Connection(int(cluster[1].bootstrap.split(":")[1]))) as connection:
+    with Cluster(folder, 1, SETTINGS) as cluster, Connection(cluster[1].bootstrap) as connection:
         cluster.create_topic("out", len(PARTITIONS))
         connection.ask("FindCoordinator", 1, key="job", key_type=1)
         names = (f"job-{number}" for number in itertools.count())
@@ -153,8 +148,8 @@ def test_each_client_waits_for_room_and_keeps_its_order(folder):
 
 
 def test_one_partition_may_fill_the_table_of_a_node_with_many_cores(folder):
-    with Cluster(folder, 1, SETTINGS | {"moldau.cores": 8}) as cluster, contextlib.closing(
-            messages.Connection(int(cluster[1].bootstrap.split(":")[1]))) as connection:
+    with (Cluster(folder, 1, SETTINGS | {"moldau.cores": 8}) as cluster,
+          Connection(cluster[1].bootstrap) as connection):
         cluster.create_topic("out", 1)
         producer = Producer(cluster, connection, None)
         for number in range(1000):  # More than an eighth of the table.

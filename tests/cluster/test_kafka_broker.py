@@ -42,7 +42,7 @@ class Requests(socketserver.StreamRequestHandler):
 
 
 def register_kafka(cluster, port):
-    controller = Connection(int(cluster[1].controller.rpartition(":")[2]))
+    controller = Connection(cluster[1].controller)
     features = [{"name": each["feature"], "min_supported_version": 0, "max_supported_version": 99}
                 for each in cluster.query("cluster", "features") if "moldau" not in each["feature"]]
     response = controller.ask(

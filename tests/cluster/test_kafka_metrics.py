@@ -1,11 +1,11 @@
 """Metrics under Kafka's names have the values that Kafka has on the day of tests/kafka/metrics."""
 
-import contextlib
 import os
 
-from tests.cluster.test_finished_producers import INVALID_TXN_STATE, Producer, messages
+from tests.cluster.test_finished_producers import INVALID_TXN_STATE, Producer
 from tests.kafka.metrics.day import falling_counters, series_of
 from tests.kafka.metrics.sides import moldau_day, page_of
+from tests.lib import messages
 from tests.lib.harness import Cluster, expect
 
 TOPICS, REPLICAS = "kafka_server_brokertopicmetrics_", "kafka_server_replicamanager_"
@@ -81,8 +81,7 @@ def test_a_day_has_kafkas_values_and_no_counter_falls(folder):
 
 
 def test_the_check_of_a_transaction_is_no_failed_request(folder):
-    with Cluster(folder, 1) as cluster, contextlib.closing(
-            messages.Connection(int(cluster[1].bootstrap.split(":")[1]))) as connection:
+    with Cluster(folder, 1) as cluster, messages.Connection(cluster[1].bootstrap) as connection:
         cluster.create_topic("out", 1)
         cluster.run("produce", "out", "--transactional-id", "first", text="a\n")
         error, _ = Producer(cluster, connection, "without a partition", version=1).send()

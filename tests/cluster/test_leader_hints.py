@@ -1,7 +1,7 @@
 """What a response says of a partition's leader (KIP-951)."""
 
-from tests.cluster.share_wire import ask
 from tests.lib.harness import Cluster, expect
+from tests.lib.messages import ask
 
 CURRENT_LEADER = 1
 

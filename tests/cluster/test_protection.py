@@ -4,10 +4,12 @@ import concurrent.futures
 import json
 import time
 
-from tests.cluster.share_wire import FAST, REJECT, Member, Queue, ask, batch, port_of
+from tests.cluster.share_wire import FAST, REJECT, Member, Queue, port_of
+from tests.lib.batches import batch
+from tests.lib.client import Client
 from tests.lib.harness import Cluster, expect
+from tests.lib.messages import ask
 from tests.lib.ports import free_ports
-from tests.security.raw import Connection
 
 HOLDS, MINIMUM, LOCK = (f"moldau.retention.{key}" for key in ("holds", "min.ms", "lock"))
 EAGER = {"log.retention.check.interval.ms": 100, "log.cleaner.backoff.ms": 100}
@@ -51,7 +53,7 @@ def wait_for_clean_up(cluster, name):
 
 def replace_settings(raw, topic, settings):
     """The error code of the older AlterConfigs."""
-    return int.from_bytes(raw.alter_configs(TOPIC_RESOURCE, topic, settings)[8:10], "big")
+    return raw.alter_configs(TOPIC_RESOURCE, topic, settings)
 
 
 def test_a_hold_outlasts_settings_a_move_and_a_new_leader(folder):
@@ -132,7 +134,7 @@ def test_kafkas_tools_and_a_topic_operator_remove_nothing(folder):
                                 ((*configs, "--delete-config", HOLDS), "Only SUBTRACT")):
             said = cluster.kafka(*command, status=None)
             expect(saying in said and "PolicyViolation" in said, said)
-        with Connection(cluster[1].bootstrap) as raw:
+        with Client(cluster[1].bootstrap) as raw:
             declared = {"retention.ms": "1", "message.timestamp.type": "LogAppendTime"}
             for wrong in ({"retention.ms": "1"}, declared | {HOLDS: "other"},
                           declared | {MINIMUM: "1"}, declared | {LOCK: "false"}):
@@ -229,7 +231,7 @@ def test_a_change_needs_the_clusters_right_and_is_audited(folder):
             "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT",
         "listener.name.users.plain.sasl.jaas.config": f'{PLAIN} required user_ann="of-ann";'})
     cluster[1].settings["listeners"] += f",USERS://{users}"
-    with cluster, Connection(users, login=("ann", "of-ann")) as ann:
+    with cluster, Client(users, "ann", "of-ann") as ann:
         create(cluster, "bets", f"{MINIMUM}=1000")
         cluster.run("acl", "allow", "ann", "all", "topic:*")
         cluster.run("acl", "allow", "ann", "create", "cluster")

@@ -1,10 +1,9 @@
 """The metadata quorum of real processes: elections, roles, snapshots, nodes that are refused."""
 
 import hashlib
-import socket
-import struct
 import threading
 
+from tests.lib.client import Client
 from tests.lib.harness import CLUSTER_ID, COMBINED, Cluster, alone, expect, guards, thorough
 
 OTHER_CLUSTER_ID = "b3RoZXItY2x1c3Rlci0xMg"
@@ -178,15 +177,10 @@ def test_a_broker_finds_the_successor_of_a_controller_that_hangs(folder):
 
 
 def validate_topic(address, together, responses):
-    """CreateTopics version 2 that only validates 3,000 partitions."""
-    topic = struct.pack(">h5sihii", 5, b"flood", 3000, 1, 0, 0)
-    body = struct.pack(">hhih", 19, 2, 1, -1) + struct.pack(">i", 1) + topic
-    body += struct.pack(">i?", 600_000, True)
-    host, port = address.split(":")
-    with socket.create_connection((host, int(port)), timeout=300) as connection:
+    with Client(address, timeout=300) as client:
         together.wait(timeout=300)
-        connection.sendall(struct.pack(">i", len(body)) + body)
-        responses.append(len(connection.recv(1000)))
+        responses.append(client.create_topics(["flood"], partitions=3000, timeout_ms=600_000,
+                                              validate_only=True))
 
 
 @alone
@@ -203,7 +197,7 @@ def test_a_flood_of_admin_requests_fences_nobody(folder):
             client.start()
         for client in clients:
             client.join()
-        expect(len(responses) == len(clients) and all(responses), "requests went without response")
+        expect(len(responses) == len(clients), "requests went without response")
         expect(not any(has_logged(node, "fences broker") for node in cluster), "one was fenced")
         expect(cluster.query("quorum")["epoch"] == epoch, "the leader changed")
 

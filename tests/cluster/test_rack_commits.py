@@ -1,7 +1,7 @@
 """A commit that needs two racks or regions outlives the loss of one with its disks."""
 
-from tests.cluster.share_wire import ask
 from tests.lib.harness import PATIENT_QUERY_SECONDS, Cluster, expect, guards
+from tests.lib.messages import ask
 
 RACKS, REGIONS = "moldau.min.insync.racks", "moldau.min.insync.regions"
 

@@ -1,6 +1,7 @@
 """The leader of a queue has lost jobs, and the other replica is down."""
 
-from tests.cluster.share_wire import ACCEPT, FAST, GAP, REJECT, Member, Queue, batch, port_of
+from tests.cluster.share_wire import ACCEPT, FAST, GAP, REJECT, Member, Queue, port_of
+from tests.lib.batches import batch
 from tests.lib.harness import Cluster, expect, guards
 
 SETTINGS = FAST | {"min.insync.replicas": 1}

@@ -5,10 +5,11 @@ import random
 import socket
 import time
 
-from tests.cluster.share_wire import ACCEPT, FAST, REJECT, Member, Queue, ask, batch, port_of
+from tests.cluster.share_wire import ACCEPT, FAST, REJECT, Member, Queue, port_of
 from tests.lib.balancers import add_listener
-from tests.lib.batches import Record
-from tests.lib.harness import WAIT_SECONDS_MAX, Cluster, expect, guards
+from tests.lib.batches import batch, Record
+from tests.lib.harness import Cluster, expect, guards
+from tests.lib.messages import ask
 
 
 def same(found, expected):
@@ -17,13 +18,6 @@ def same(found, expected):
 
 def fetch_until_records(member):
     return member.queue.cluster.wait("records come", lambda: member.fetch(wait=500))
-
-
-def half_closable(member):
-    """Gives the member a connection whose socket the caller has."""
-    own = socket.create_connection(("127.0.0.1", member.connection.port), WAIT_SECONDS_MAX)
-    member.connection.stream = own.makefile("rwb")
-    return own
 
 
 @guards("queue")
@@ -45,7 +39,7 @@ def test_a_fetch_that_waits_for_the_state_is_no_delivery(folder):
         ways = port_of(leader), port_of(leader), ports[leader.id], ports[entry.id]
         waiter, *leavers = (Member(queue, port, "ann") for queue, port in
                             zip(queues, ways, strict=True))
-        sockets = [half_closable(member) for member in leavers]
+        sockets = [member.connection.open().socket for member in leavers]
         absent.stop()
         for member in waiter, *leavers:
             member.queue.produce(1)

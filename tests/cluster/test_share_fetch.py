@@ -5,11 +5,13 @@ import shutil
 
 from tests.cluster.share_wire import (
     ACCEPT, FAST, GAP, INVALID_RECORD_STATE, INVALID_SESSION_EPOCH, NOT_LEADER, POLICY_VIOLATION,
-    REJECT, RELEASE, RENEW, SESSION_LIMIT_REACHED, SESSION_NOT_FOUND, Member, Queue, ask, batch,
-    batches_in, port_of,
+    REJECT, RELEASE, RENEW, SESSION_LIMIT_REACHED, SESSION_NOT_FOUND, Member, Queue, batches_in,
+    port_of,
 )
 from tests.lib.balancers import Edge, add_listener
+from tests.lib.batches import batch
 from tests.lib.harness import Cluster, expect, guards
+from tests.lib.messages import ask
 
 
 def same(found, expected):

@@ -22,7 +22,7 @@ GROUP = "enriched"
 
 
 def connect(node):
-    return Connection(int(node.bootstrap.rpartition(":")[2]))
+    return Connection(node.bootstrap)
 
 
 def test_members_get_their_topics_and_operators_see_their_tasks(folder):

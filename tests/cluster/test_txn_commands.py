@@ -2,10 +2,10 @@
 
 import contextlib
 import json
-import socket
 import struct
 import subprocess
 
+from tests.lib.client import Client
 from tests.lib.harness import MOLDAU, Cluster, expect, guards, thorough
 
 SETTINGS = {"transaction.state.log.num.partitions": 3}
@@ -174,14 +174,9 @@ def test_input_is_committed_in_whole_transactions(folder):
 
 
 def send_unverified(node, batch):
-    """A Produce request of version 3 for orders-0, with a transactional id that nobody has."""
-    body = struct.pack(">hhih", 0, 3, 1, -1) + struct.pack(">h5shi", 5, b"ghost", -1, 30000)
-    body += struct.pack(">ih6siii", 1, 6, b"orders", 1, 0, len(batch)) + batch
-    host, port = node.bootstrap.split(":")
-    with socket.create_connection((host, int(port))) as connection:
-        connection.sendall(struct.pack(">i", len(body)) + body)
-        response = connection.makefile("rb").read(30)
-    return struct.unpack_from(">h", response, 28)[0]
+    """With a transactional id that nobody has."""
+    with Client(node.bootstrap) as client:
+        return client.produce("orders", batch, transactional_id="ghost")
 
 
 def make_hang(cluster):

@@ -2,8 +2,8 @@
 
 import subprocess
 
-from tests.cluster.share_wire import ask
 from tests.lib.harness import MOLDAU, Cluster, expect, guards
+from tests.lib.messages import ask
 
 
 @guards("crash")

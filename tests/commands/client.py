@@ -11,17 +11,9 @@ import threading
 import time
 
 from tests.lib.node import MOLDAU
+from tests.lib.outcomes import Failure, expect
 
 COMMAND_SECONDS_MAX = 120
-
-
-class Check(Exception):
-    pass
-
-
-def expect(condition, message):
-    if not condition:
-        raise Check(message)
 
 
 class Client:
@@ -108,7 +100,7 @@ def run_checks(checks, client, wanted):
             check(client)
             passed += 1
             print(f"ok    {check.__name__}  {time.monotonic() - started:.1f} s", flush=True)
-        except (Check, subprocess.TimeoutExpired, KeyError, ValueError, RuntimeError) as error:
+        except (Failure, subprocess.TimeoutExpired, KeyError, ValueError, RuntimeError) as error:
             failed += 1
             print(f"FAIL  {check.__name__}: {error}", flush=True)
     print(f"{passed} passed, {failed} failed, 0 skipped")

@@ -6,19 +6,11 @@ import struct
 import time
 
 from tests.commands.client import Client, expect
-from tests.commands.nodes import get
-from tests.lib.node import Node
+from tests.lib.batches import crc32c
+from tests.lib.node import get, Node
+from tests.lib.polling import wait_for
 
 MONTH_MS = 30 * 86_400_000
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
-    return crc ^ 0xFFFFFFFF
 
 
 def rewrite_metadata(node, replacements):
@@ -35,11 +27,8 @@ def rewrite_metadata(node, replacements):
 
 
 def expect_reported(node, client, kind, words):
-    deadline = time.monotonic() + 30
-    while words not in (page := get(node, "/readyz"))[1]:
-        expect(time.monotonic() < deadline, f"/readyz: {page}")
-        time.sleep(0.05)
-    expect(page[0] == 200, f"/readyz: {page}")
+    wait_for(lambda: f"/readyz: {node.get('/readyz')}", lambda: words in node.get("/readyz")[1], 30)
+    expect((page := node.get("/readyz"))[0] == 200, f"/readyz: {page}")
     expect(f'moldau_problems{{kind="{kind}"}} 1\n' in get(node, "/metrics")[1], "no metric")
     findings = json.loads(client.run("check", "--json", status=1).stdout)
     expect(any(f["rule"] == kind and words in f["what"] for f in findings), f"check: {findings}")
@@ -67,10 +56,7 @@ def stored_settings_lose_no_records(commands):
         return client.output("consume", topic, "--from", "beginning", "--exit").count(b"\n")
 
     def wait_until_empty(topic):
-        deadline = time.monotonic() + 30
-        while kept(topic) > 0:
-            expect(time.monotonic() < deadline, f"retention does not empty {topic}")
-            time.sleep(0.1)
+        wait_for(f"retention empties {topic}", lambda: kept(topic) <= 0, 30)
 
     expect((kept("repeated"), kept("unreadable")) == (3, 3), "records are gone after the start")
     wait_until_empty("ordinary")

@@ -5,8 +5,8 @@ import json
 import pathlib
 import re
 
-from tests.commands.nodes import expect, get, STOP_SECONDS_MAX
-from tests.lib.node import Node
+from tests.commands.nodes import expect, STOP_SECONDS_MAX
+from tests.lib.node import Node, get
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 DESCRIBED = re.compile(r"^\| `(\w+)` \| (gauge|counter|histogram|summary) \|([^|]*)\|", re.M)

@@ -4,25 +4,15 @@ import json
 import signal
 import socket
 import time
-import urllib.error
-import urllib.request
 
 from tests.commands.client import Client, expect
 from tests.lib import ports
-from tests.lib.node import MOLDAU, Node
+from tests.lib.node import MOLDAU, Node, get
 
 STOP_SECONDS_MAX = 20
 # Harnesses wait for this, word by word as Apache Kafka writes it.
 STARTED = " [KafkaRaftServer nodeId=7] Kafka Server started"
 DELAYS = [step * 0.004 for step in range(2, 26)]
-
-
-def get(node, page):
-    try:
-        with urllib.request.urlopen(f"http://127.0.0.1:{node.http}{page}", timeout=5) as answer:
-            return answer.status, answer.read().decode()
-    except urllib.error.HTTPError as error:
-        return error.code, error.read().decode()
 
 
 def an_idle_http_connection(commands):

@@ -17,6 +17,7 @@ import time
 from tests.commands import acls, data, habits, health, manual, metrics, nodes, settings, spellings
 from tests.commands.client import COMMAND_SECONDS_MAX, Client, end_on_sigterm, expect, run_checks
 from tests.lib import ports
+from tests.lib.messages import Connection
 from tests.lib.node import MOLDAU, Node
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
@@ -400,22 +401,9 @@ def raw_frames(commands):
 
 def metadata_brokers(host, port):
     """(id, host, port) of each broker in the answer to a Metadata request, version 1."""
-    client = b"listeners"
-    body = struct.pack(">hhih", 3, 1, 7, len(client)) + client + struct.pack(">i", 0)
-    with socket.create_connection((host, port), timeout=10) as connection:
-        connection.sendall(struct.pack(">i", len(body)) + body)
-        answer = connection.makefile("rb")
-        size, _, count = struct.unpack(">iii", answer.read(12))
-        rest = answer.read(size - 8)
-    brokers, at = [], 0
-    for _ in range(count):
-        broker, length = struct.unpack_from(">ih", rest, at)
-        name = rest[at + 6:at + 6 + length].decode()
-        at += 6 + length
-        broker_port, rack = struct.unpack_from(">ih", rest, at)
-        at += 6 + max(rack, 0)
-        brokers.append((broker, name, broker_port))
-    return brokers
+    with Connection(f"{host}:{port}") as connection:
+        brokers = connection.call("Metadata", 1, topics=[])["brokers"]
+    return [(each["node_id"], each["host"], each["port"]) for each in brokers]
 
 
 def listeners(commands):

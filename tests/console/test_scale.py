@@ -2,37 +2,31 @@
 
 import os
 import pathlib
-import socket
 import statistics
-import struct
 import time
 
 from tests.console import scene
 from tests.console.api import Api
 from tests.console.browser import see, tab_of
+from tests.lib.client import Client
 from tests.lib.harness import alone, expect, thorough
+from tests.lib.messages import decode, errors_in
 
 COUNT = int(os.environ.get("CONSOLE_COUNT", "10000"))
 WATCH_SECONDS = int(os.environ.get("CONSOLE_WATCH_SECONDS", "60"))
 
 
 def commit_all(node):
-    """OffsetCommit, version 2: group N is at the beginning of topic N."""
-    def text(value):
-        return struct.pack(">h", len(value)) + value.encode()
-
-    host, port = node.bootstrap.split(":")
-    with socket.create_connection((host, int(port))) as link, link.makefile("rb") as responses:
+    """Group N is at the beginning of topic N."""
+    with Client(node.bootstrap) as client:
         for first in range(0, COUNT, 100):
             numbers = range(first, min(COUNT, first + 100))
             for n in numbers:
-                frame = (struct.pack(">hhih", 8, 2, n, -1) + text(f"group-{n:05}")
-                         + struct.pack(">ihqi", -1, 0, -1, 1) + text(f"topic-{n:05}")
-                         + struct.pack(">iiqh", 1, 0, 0, 0))
-                link.sendall(struct.pack(">i", len(frame)) + frame)
+                client.send("OffsetCommit", 2, group_id=f"group-{n:05}", member_id="",
+                            name=f"topic-{n:05}", committed_metadata="")
             for n in numbers:
-                response = responses.read(int.from_bytes(responses.read(4), "big"))
-                expect(response.endswith(b"\0\0"), f"the commit of group {n}: {response}")
+                errors = errors_in(decode("OffsetCommit", 2, client.receive()))
+                expect(errors == [0], f"the commit of group {n}: {errors}")
 
 
 def share_of_core(node):

@@ -14,9 +14,8 @@ import sys
 import time
 
 from tests.commands.client import Client, end_on_sigterm, expect, run_checks
-from tests.commands.nodes import get
 from tests.disks.load import DEFER, kcat, metric_sum, Producer, SMALL
-from tests.lib.node import Node
+from tests.lib.node import get, Node
 
 DISK_MB = 96
 RESERVE_BYTES = 8 << 20

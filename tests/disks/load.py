@@ -10,7 +10,7 @@ import threading
 import time
 
 from tests.commands.client import expect
-from tests.commands.nodes import get
+from tests.lib.node import get
 
 STEP_SECONDS = 0.02  # of a producer, which writes `step` records each time
 # Small batches are synced in the journal, large ones in their segments.

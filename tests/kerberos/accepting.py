@@ -2,14 +2,13 @@
 
 import contextlib
 import os
-import struct
 from unittest import mock
 
 from tests.kerberos.gss import Initiator
 from tests.lib.harness import expect
 from tests.lib.kdc import SERVICES, Kdc, jaas
 from tests.lib.node import Node, ports
-from tests.sasl.raw import AUTHENTICATE, CREATE_TOKEN, Connection, RefusedError, blob
+from tests.sasl.raw import Connection, RefusedError
 
 NO_LAYER = b"\1\0\0\0"
 RULES = "sasl.kerberos.principal.to.local.rules"
@@ -43,18 +42,6 @@ def kerberos_node(folder, keytab, overrides=(), listeners=("KRB",)):
 
 
 class Login(Connection):
-    def say(self, message, has_reply=True):
-        self.sent.append(message)
-        if self.bare:
-            self.socket.sendall(blob(message))
-            return self.frame() if has_reply else b""
-        response = self.call(AUTHENTICATE, 1, blob(message))
-        error, why, reply = response.number(2), response.string(), response.blob()
-        if error:
-            raise RefusedError(f"{error}: {why}")
-        self.lifetime = response.number(8)
-        return reply
-
     def begin(self, message):
         self.handshake("GSSAPI")
         self.say(message)
@@ -76,10 +63,9 @@ class Login(Connection):
 
     def user(self):
         """Whom the cluster takes this connection for: the owner of a token that it asks for."""
-        response = self.call(CREATE_TOKEN, 1, struct.pack(">iq", 0, -1))
-        error, _, name = response.number(2), response.string(), response.string()
-        expect(error == 0, f"CreateDelegationToken: error {error}")
-        return name
+        made = self.call("CreateDelegationToken", 1, renewers=[], max_lifetime_ms=-1)
+        expect(made["error_code"] == 0, f"CreateDelegationToken: error {made['error_code']}")
+        return made["principal_name"]
 
 
 def user_at(address, cache, **options):

@@ -2,33 +2,24 @@
 
 import contextlib
 import pathlib
-import subprocess
 import sys
 
 from tests.kerberos.accepting import NO_LAYER, RULES, Login, kerberos_node, realm, tickets, user_at
 from tests.kerberos.gss import Initiator
 from tests.lib import ports
 from tests.lib.balancers import Edge, Haproxy, add_listener, moldau, wait_until, write_properties
-from tests.lib.harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards
+from tests.lib.harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards, output_of
 from tests.lib.kdc import REALM, SERVICES, jaas
 from tests.sasl.place import refusal
-from tests.sasl.raw import ClosedError
 
 HERE = pathlib.Path(__file__).resolve().parent
 NO_KEY = "no key in the listener's keytab fits"
 
 
-def output_of(*command, given=""):
-    done = subprocess.run([*map(str, command)], input=given, capture_output=True, text=True,
-                          timeout=2 * WAIT_SECONDS_MAX, check=False)
-    expect(done.returncode == 0, f"{command}: {done.stdout[-2000:]}{done.stderr[-2000:]}")
-    return done.stdout
-
-
-def kcat(address, *arguments, given=""):
+def kcat(address, *arguments, text=""):
     """As the user of the default cache."""
     return output_of("kcat", "-b", address, "-X", "security.protocol=SASL_PLAINTEXT", "-X",
-                     "sasl.kerberos.min.time.before.relogin=0", *arguments, given=given)
+                     "sasl.kerberos.min.time.before.relogin=0", *arguments, text=text)
 
 
 def expect_refusal(cause, attempt, *arguments, **options):
@@ -59,9 +50,9 @@ def test_java_and_librdkafka(folder):
         home = output_of(ROOT / "tests/kafka/home.sh").strip()
         output_of("java", "-XX:TieredStopAtLevel=1", kdc.java_option, "-cp", f"{home}/libs/*",
                   "org.apache.kafka.tools.ConsoleProducer", "--bootstrap-server", node.at["KRB"],
-                  "--command-config", settings, "--topic", "notes", "--sync", given="java\n")
+                  "--command-config", settings, "--topic", "notes", "--sync", text="java\n")
         tickets(kdc, "bob/batch", "default")
-        kcat(node.at["KRB"], "-P", "-t", "notes", given="librdkafka\n")
+        kcat(node.at["KRB"], "-P", "-t", "notes", text="librdkafka\n")
         read = kcat(node.at["KRB"], "-C", "-t", "notes", "-e").split()
         expect(read == ["java", "librdkafka"], f"{read}")
         node.stop()
@@ -189,9 +180,6 @@ def test_new_rules_keep_the_name_of_the_nodes(folder):
 
 def test_a_node_is_known_by_its_short_name(folder):
     """So it gets all connections that a client has left, and not half of them as a user would."""
-    class Follower(Login):
-        client_id = "broker-9-fetcher-0"
-
     with realm(folder) as kdc:
         node = kerberos_node(folder, kdc.keytab("node", *SERVICES),
                              ["inter.broker.listener.name=KRB", "max.connections=256"])
@@ -199,8 +187,8 @@ def test_a_node_is_known_by_its_short_name(folder):
         kept = []
 
         def connect(cache):
-            with contextlib.suppress(ClosedError, ConnectionError):
-                kept.append(Follower(node.at["KRB"]).kerberos(cache))
+            with contextlib.suppress(ConnectionError):
+                kept.append(Login(node.at["KRB"], "broker-9-fetcher-0").kerberos(cache))
                 return kept[-1].is_served()
             return False
 
@@ -281,7 +269,7 @@ def test_one_address_and_an_edge(folder):
             for address in balancer.address, edge.bootstrap:
                 for partition in 0, 1:
                     expect(user_at(address, alice) == "alice", f"no login at {address}")
-                    kcat(address, "-P", "-t", "notes", "-p", partition, given=address + "\n")
+                    kcat(address, "-P", "-t", "notes", "-p", partition, text=address + "\n")
             wanted = {balancer.address, edge.bootstrap}
             read = kcat(edge.bootstrap, "-C", "-t", "notes", "-e").split()
             expect(len(read) >= 4 and set(read) == wanted, f"{read}")

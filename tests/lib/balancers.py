@@ -4,19 +4,15 @@ which clients reach nothing but one address. README.md shows how to use it."""
 import atexit
 import contextlib
 import functools
-import pathlib
 import shutil
 import socket
 import subprocess
 import sys
-import urllib.error
-import urllib.request
 
 from tests.lib import ports
 from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, Failure, expect, metric_of
+from tests.lib.node import get
 from tests.lib.polling import wait_for
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 # HAProxy connects from here, so that a broker can tell it from its clients at 127.0.0.1.
 BALANCER_HOST = "127.0.0.2"
@@ -230,10 +226,7 @@ class Edge(Process):
 
     def get(self, page):
         try:
-            with urllib.request.urlopen(f"http://127.0.0.1:{self.http}{page}", timeout=30) as reply:
-                return reply.status, reply.read().decode()
-        except urllib.error.HTTPError as error:
-            return error.code, error.read().decode()
+            return get(self, page)
         except OSError:
             return 0, ""
 

@@ -12,13 +12,11 @@ import shutil
 import signal
 import subprocess
 import time
-import urllib.error
-import urllib.request
 
+from tests import ROOT
 from tests.lib import segments
 from tests.lib.node import MOLDAU, Node
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+from tests.lib.outcomes import Failure, expect
 
 CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg"
 COMBINED = "broker,controller"
@@ -32,17 +30,8 @@ QUERY_SECONDS = 5
 PATIENT_QUERY_SECONDS = 30
 
 
-class Failure(Exception):
-    pass
-
-
 class CommandError(Failure):
     pass
-
-
-def expect(condition, message):
-    if not condition:
-        raise Failure(message)
 
 
 # ./test reads these three marks from the source (tools/tidylib/claims.py).
@@ -62,6 +51,14 @@ def guards(*promises, short=False):
 def alone(test):
     """Marks a test that measures, so that ./test starts no other test beside it."""
     return test
+
+
+def output_of(*command, text="", **options):
+    """What a program prints. It must succeed."""
+    done = subprocess.run(list(map(str, command)), input=text, capture_output=True, text=True,
+                          check=False, timeout=5 * WAIT_SECONDS_MAX, **options)
+    expect(done.returncode == 0, f"{command}: {done.stdout[-2000:]}{done.stderr[-3000:]}")
+    return done.stdout
 
 
 def kafka_tool(name):
@@ -145,14 +142,6 @@ class ClusterNode(Node):
     @property
     def is_up(self):
         return self.process is not None and not self.is_paused
-
-    def get(self, page):
-        """Status and text of /readyz, /metrics or another page."""
-        try:
-            with urllib.request.urlopen(f"http://127.0.0.1:{self.http}{page}", timeout=30) as reply:
-                return reply.status, reply.read().decode()
-        except urllib.error.HTTPError as error:
-            return error.code, error.read().decode()
 
     def metric(self, series):
         return metric_of(self, series)

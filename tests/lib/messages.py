@@ -1,25 +1,24 @@
-"""Any request of schema/api, in any version, over a plain connection; responses as dicts.
+"""Any request of schema/, in any version, over a plain connection; responses as dicts.
 
-A request is filled by the types of its fields, so that an API needs no code here: each array has
-one element, and each topic, group and transactional id is the one of `names`.
+A request is filled by the types of its fields, so that an API needs no code here. What a test does
+not give has the schema's default, or else a sample: each array of structures has one element, each
+topic, group and transactional id is the one of `names`, another string is "x", and a timeout 10 s.
 """
 
+import contextlib
 import dataclasses
 import functools
 import io
-import pathlib
 import socket
 import struct
 
-from generator.parse import parse_all
+from tests import ROOT
+
+from generator.parse import Parser, parse_all, snake
 from generator.types import STRINGS, UUIDS
 
-SCHEMAS = pathlib.Path(__file__).resolve().parents[2] / "schema"
-
-MESSAGES = parse_all(SCHEMAS / "api")
-REQUESTS = {message.api: message for message in MESSAGES if message.kind == "request"}
-RESPONSES = {message.api: message for message in MESSAGES if message.kind == "response"}
-SECONDS_MAX = 60
+SCHEMAS = ROOT / "schema"
+SECONDS_MAX = 120
 NUMBERS = {name: ">" + code for code, names in {
     "?": "bool", "b": "int8", "h": "int16 producer_epoch error_code", "H": "uint16", "I": "uint32",
     "i": "int32 broker_id partition leader_epoch partition_epoch sequence milliseconds",
@@ -43,10 +42,16 @@ class Names:
 
 
 @functools.cache
-def own_message(kind, name):
-    """Of schema/own."""
-    return next(each for each in parse_all(SCHEMAS / "own")
-                if each.kind == kind and name in (each.name, each.api))
+def message_of(name):
+    """Such as FetchRequest. A test pays only for the schemas that it uses."""
+    (path,) = SCHEMAS.glob(f"*/{snake(name)}.schema")
+    return Parser(path).parse()
+
+
+@functools.cache
+def kafka_requests():
+    """By their keys."""
+    return {each.key: each for each in parse_all(SCHEMAS / "api") if each.kind == "request"}
 
 
 def varint(number):
@@ -108,6 +113,8 @@ class Writer:
         if field.is_array:
             if value is None and self.version >= field.nullable_from:
                 return self.length(-1, ">i")
+            if isinstance(value, bytes):  # A long list of int8.
+                return self.length(len(value), ">i") + value
             elements = [self.element(field, each, given) for each in value or ()]
             return self.length(len(elements), ">i") + b"".join(elements)
         if field.struct and field.is_optional:
@@ -179,61 +186,137 @@ class Reader:
         return data.decode() if data is not None and field.type_name in STRINGS else data
 
 
-class Connection:
-    """To this machine. With a user it logs in by PLAIN, and again after the server has closed."""
+def sized(data):
+    return struct.pack(">i", len(data)) + data
 
-    def __init__(self, port, user=None, password=None, client_id="test"):
-        self.port, self.user, self.password = port, user, password
-        self.client_id = client_id.encode()
-        self.stream = None
 
-    def close(self):
-        if self.stream is not None:
-            self.stream.close()
-        self.stream = None
+def frame(api, version, body, client_id="test"):
+    """A request with its size and header, around any bytes."""
+    message, client = message_of(f"{api}Request"), client_id.encode()
+    return sized(struct.pack(">hhih", message.key, version, 1, len(client)) + client
+                 + b"\0" * is_flexible(message, version) + body)
+
+
+def encode(api, version, names=None, /, **given):
+    """The body of a request."""
+    message = message_of(f"{api}Request")
+    return Writer(message, version, names or Names()).structure(message.body, given)
+
+
+def request(api, version, names=None, /, **given):
+    return frame(api, version, encode(api, version, names, **given))
+
+
+def decode(api, version, response):
+    """Of what Connection.receive() returns."""
+    message = message_of(f"{api}Response")
+    reader = Reader(response, message, version)
+    if api != "ApiVersions":
+        reader.tags()
+    return reader.structure(message.body)
+
+
+class ClosedError(ConnectionResetError):
+    """The server has closed the connection, and has begun no response."""
+
+
+class Connection(contextlib.AbstractContextManager):
+    """To `host:port`, or to a port of this machine. With a user it logs in by PLAIN.
+
+    It opens at open(), `with` or ask(). A test may use or wrap its `socket`: nothing is buffered.
+    """
+
+    def __init__(self, address, user=None, password=None, client_id="test", timeout=SECONDS_MAX):
+        host, _, port = str(address).rpartition(":")
+        self.host, self.port, self.timeout = host or "127.0.0.1", int(port), timeout
+        self.user, self.password, self.client_id = user, password, client_id
+        self.socket = None
+
+    def __enter__(self):
+        return self if self.socket else self.open()
+
+    def __exit__(self, *_):
+        self.close()
 
     def open(self):
-        with socket.create_connection(("127.0.0.1", self.port), SECONDS_MAX) as connection:
-            self.stream = connection.makefile("rwb")
-        if self.user is None:
-            return
-        self.ask("SaslHandshake", 1, mechanism="PLAIN")
-        login = self.ask("SaslAuthenticate", 1, auth_bytes=f"\0{self.user}\0{self.password}")
-        if login is None or login["error_code"] != 0:
-            raise ConnectionError(f"{self.user} cannot log in at port {self.port}: {login}")
+        self.socket = socket.create_connection((self.host, self.port), self.timeout)
+        if self.user is not None and (error := self.log_in(self.user, self.password)):
+            raise ConnectionError(f"{self.user} gets the error {error} at port {self.port}")
+        return self
+
+    def close(self):
+        if self.socket is not None:
+            self.socket.close()
+        self.socket = None
+
+    def log_in(self, user, password):
+        """The error code."""
+        self.call("SaslHandshake", 1, mechanism="PLAIN")
+        return self.call("SaslAuthenticate", 1, auth_bytes=f"\0{user}\0{password}")["error_code"]
+
+    def write(self, data):
+        try:
+            self.socket.sendall(data)
+        except ConnectionError as error:
+            raise ClosedError(*error.args) from None
+
+    def read(self, count):
+        """Fewer bytes only at the end of the stream."""
+        taken = bytearray()
+        while len(taken) < count and (piece := self.socket.recv(min(count - len(taken), 1 << 20))):
+            taken += piece
+        return bytes(taken)
+
+    def read_frame(self):
+        size = b""
+        with contextlib.suppress(ConnectionResetError):
+            size = self.read(4)
+        if not size:
+            raise ClosedError(f"port {self.port} has closed the connection")
+        data = self.read(int.from_bytes(size))
+        if len(size) < 4 or len(data) < int.from_bytes(size):
+            raise ConnectionAbortedError(f"port {self.port} has closed within a response")
+        return data
+
+    def receive(self):
+        """The next response, without its size and correlation id."""
+        return self.read_frame()[4:]
+
+    def exchange(self, data):
+        self.write(data)
+        return self.receive()
+
+    def send(self, api, version, names=None, /, **given):
+        self.write(frame(api, version, encode(api, version, names, **given), self.client_id))
+
+    def call(self, api, version, names=None, /, **given):
+        self.send(api, version, names, **given)
+        return decode(api, version, self.receive())
 
     def ask(self, api, version, names=None, /, **given):
-        """None when the server closes the connection instead of a response."""
-        if self.stream is None:
+        """None where call() raises ClosedError. The next ask() then connects and logs in again."""
+        if self.socket is None:
             self.open()
-        request = REQUESTS.get(api) or own_message("request", api)
-        response = RESPONSES.get(api) or own_message("response", api)
-        frame = (struct.pack(">hhih", request.key, version, 1, len(self.client_id)) + self.client_id
-                 + b"\0" * is_flexible(request, version)
-                 + Writer(request, version, names or Names()).structure(request.body, given))
         try:
-            self.stream.write(struct.pack(">i", len(frame)) + frame)
-            self.stream.flush()
-            size = self.stream.read(4)
-        except ConnectionResetError:
-            size = b""
-        if not size:
+            return self.call(api, version, names, **given)
+        except ClosedError:
             self.close()
             return None
-        reader = Reader(self.stream.read(struct.unpack(">i", size)[0])[4:], response, version)
-        if api != "ApiVersions":
-            reader.tags()
-        return reader.structure(response.body)
 
     def served(self):
         """The versions of each API that the listener advertises."""
-        by_key = {message.key: message for message in REQUESTS.values()}
         served = {}
         for entry in self.ask("ApiVersions", 0)["api_keys"]:
-            message = by_key[entry["api_key"]]
+            message = kafka_requests()[entry["api_key"]]
             served[message.api] = range(max(entry["min_version"], message.versions[0]),
                                         entry["max_version"] + 1)
         return served
+
+
+def ask(node, api, version, **given):
+    """On a connection of its own."""
+    with Connection(node.bootstrap) as connection:
+        return connection.ask(api, version, **given)
 
 
 def leaves(value, path=""):
@@ -246,3 +329,13 @@ def leaves(value, path=""):
             yield from leaves(each, f"{path}[{index}]")
     else:
         yield path, value
+
+
+def errors_in(response):
+    """All its error codes, in their order, with the zeros."""
+    return [value for path, value in leaves(response) if path.endswith("error_code")]
+
+
+def error_of(response):
+    """Its first error, or 0."""
+    return next(filter(None, errors_in(response)), 0)

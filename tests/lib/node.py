@@ -14,9 +14,8 @@ import time
 import urllib.error
 import urllib.request
 
+from tests import ROOT
 from tests.lib import ports
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 MOLDAU = os.environ.get("MOLDAU", str(ROOT / "build" / "release" / "moldau"))
 READY_SECONDS_MAX = 60
@@ -26,6 +25,15 @@ LOG_TAIL_BYTES = 4000
 
 class NodeError(RuntimeError):
     pass
+
+
+def get(server, page):
+    """Status and text of /readyz, /metrics or another page, of a node or an edge."""
+    try:
+        with urllib.request.urlopen(f"http://127.0.0.1:{server.http}{page}", timeout=30) as reply:
+            return reply.status, reply.read().decode()
+    except urllib.error.HTTPError as error:
+        return error.code, error.read().decode()
 
 
 class Node:
@@ -79,6 +87,9 @@ class Node:
         except (urllib.error.URLError, OSError):
             return False
 
+    def get(self, page):
+        return get(self, page)
+
     def check_alive(self):
         status = self.process.poll()
         if status is not None:
@@ -108,10 +119,10 @@ class Node:
             self.process.kill()
             self.process.wait()
 
-    def resident_mb(self):
+    def resident_mb(self, line="VmRSS"):
+        """VmRSS is what it has now, VmHWM the most it ever had."""
         text = pathlib.Path(f"/proc/{self.process.pid}/status").read_text(encoding="ascii")
-        line = next(line for line in text.splitlines() if line.startswith("VmRSS:"))
-        return int(line.split()[1]) / 1024
+        return int(text.split(f"{line}:")[1].split()[0]) / 1024
 
     def descriptors(self):
         return len(os.listdir(f"/proc/{self.process.pid}/fd"))

@@ -2,18 +2,10 @@
 
 import base64
 import json
-import pathlib
 import time
 
-from tests.kafka import pair
-from tests.lib import balancers, segments
+from tests.lib import segments
 from tests.lib.harness import PATIENT_QUERY_SECONDS, WAIT_SECONDS_MAX, Cluster, CommandError, expect
-from tests.lib.ports import free_ports
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-
-# The tests take these from here, since only this file knows their folders.
-__all__ = ["balancers", "free_ports", "pair"]
 
 # Before the checksum's range stands the leader epoch, which each cluster sets by itself.
 EPOCH_AT = slice(12, 16)

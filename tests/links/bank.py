@@ -12,8 +12,10 @@ import re
 import subprocess
 import time
 
+from tests.lib import balancers
 from tests.lib.harness import ROOT, CommandError, expect
-from tests.lib.regions import Region, balancers, free_ports
+from tests.lib.ports import free_ports
+from tests.lib.regions import Region
 from tests.lib.supervisor import Client, Supervisor
 
 TOPICS = ("transfers", "entries", "statements")

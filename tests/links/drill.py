@@ -7,9 +7,11 @@ import pathlib
 import re
 import subprocess
 
+from tests.lib import balancers
 from tests.lib.authority import Authority
 from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, CommandError, expect
-from tests.lib.regions import Region, balancers, free_ports
+from tests.lib.ports import free_ports
+from tests.lib.regions import Region
 from tests.lib.supervisor import Supervisor
 from tests.links.tallies import Tallies
 from tests.manual.pages import block_with, read_blocks

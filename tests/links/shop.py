@@ -11,7 +11,7 @@ import shutil
 import urllib.request
 
 from tests.lib.harness import ROOT, WAIT_SECONDS_MAX, CommandError, expect
-from tests.lib.regions import free_ports
+from tests.lib.ports import free_ports
 from tests.links.bank import JAVA, BankClient
 
 USER, PASSWORD = "shop", "secret-of-shop"

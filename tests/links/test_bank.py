@@ -3,7 +3,8 @@
 import subprocess
 
 from tests.lib.harness import ROOT, WAIT_SECONDS_MAX, expect, guards, thorough
-from tests.lib.regions import free_ports, numbered
+from tests.lib.ports import free_ports
+from tests.lib.regions import numbered
 from tests.links.bank import JAVA, Bank, TwoRegions
 
 

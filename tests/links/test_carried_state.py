@@ -3,7 +3,8 @@
 import json
 
 from tests.lib.harness import expect, guards
-from tests.lib.regions import Region, free_ports
+from tests.lib.ports import free_ports
+from tests.lib.regions import Region
 from tests.links.test_absence import EAGER
 from tests.links.test_cut import hold_the_cut, wait_for_committed
 from tests.links.test_promotion import fill, named, reset

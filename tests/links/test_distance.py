@@ -3,12 +3,15 @@ tests/bench/distance measures the rates."""
 
 import pathlib
 import socket
-import struct
 import time
 
 from tests.bench.delay_relay import DelayRelay
+from tests.lib import balancers
+from tests.lib.client import fetch_fields
 from tests.lib.harness import expect, guards
-from tests.lib.regions import Region, balancers, free_ports
+from tests.lib.messages import request
+from tests.lib.ports import free_ports
+from tests.lib.regions import Region
 
 
 def wait_until_quiet(region, relay, bytes_a_second):
@@ -136,9 +139,7 @@ def test_a_client_that_does_not_read_takes_little_memory_of_the_kernel(folder):
         eu.write("t", ["x" * 500_000] * 4)
         reader.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
         reader.connect(("127.0.0.1", int(eu[1].bootstrap.rpartition(":")[2])))
-        fetch = struct.pack(">hhih" "iiiib" "ih1si" "iqi", 1, 4, 0, -1, -1, 0, 1, 1 << 24, 0,
-                            1, 1, b"t", 1, 0, 0, 1 << 24)
-        reader.sendall(struct.pack(">i", len(fetch)) + fetch)
+        reader.sendall(request("Fetch", 4, **fetch_fields("t", [(0, 0)], 1 << 24)))
         port = reader.getsockname()[1]
         eu.wait("the response waits", lambda: unsent_bytes(port))
         eu.partitions("t")

@@ -3,8 +3,9 @@
 import os
 import subprocess
 
+from tests import ROOT
 from tests.lib.harness import WAIT_SECONDS_MAX, expect, guards
-from tests.lib.regions import ROOT, free_ports
+from tests.lib.ports import free_ports
 
 
 @guards("links", "queue")

@@ -5,8 +5,11 @@ import pathlib
 import types
 
 from tests.cluster import verifiable
+from tests.kafka import pair
+from tests.lib import balancers
 from tests.lib.harness import expect, guards, kafka_tool
-from tests.lib.regions import Region, balancers, free_ports, pair
+from tests.lib.ports import free_ports
+from tests.lib.regions import Region
 from tests.lib.supervisor import Supervisor
 
 

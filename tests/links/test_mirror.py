@@ -2,8 +2,10 @@
 
 import subprocess
 
+from tests.lib import balancers
 from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards
-from tests.lib.regions import Region, balancers, free_ports, numbered
+from tests.lib.ports import free_ports
+from tests.lib.regions import Region, numbered
 
 KEYED = ("-K", ":")
 

@@ -3,8 +3,9 @@
 import concurrent.futures
 import contextlib
 
-from tests.cluster.share_wire import ask, batch
+from tests.lib.batches import batch
 from tests.lib.harness import expect, guards
+from tests.lib.messages import ask
 from tests.lib.regions import Region
 
 NONE, NOT_ENOUGH_REPLICAS, INVALID_TXN_STATE, UNKNOWN_PRODUCER, ABORTABLE = 0, 19, 48, 59, 120

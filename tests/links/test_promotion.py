@@ -3,39 +3,37 @@
 import contextlib
 import json
 import pathlib
-import struct
 import subprocess
 
+from tests.kafka import pair
+from tests.lib.client import Client
 from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards, kafka_tool
-from tests.lib.regions import Region, free_ports, pair
+from tests.lib.messages import error_of
+from tests.lib.ports import free_ports
+from tests.lib.regions import Region
 from tests.links.test_failback import member
-from tests.sasl import raw
-
-FIND_COORDINATOR, INIT_PRODUCER_ID, ADD_OFFSETS, END_TXN, TXN_OFFSET_COMMIT = 10, 22, 25, 26, 28
 
 
 @contextlib.contextmanager
 def offset_in_transaction(region, address, group, topic, offset):
     """Of partition 0, on a single broker. The transaction is committed at the end."""
-    connection = raw.Connection(address)
-
-    def call(key, body, error_at):
+    def call(api, **given):
         def probe():
-            response = connection.call(key, 1, body).data
-            return response[error_at:][:2] == bytes(2) and response
+            response = connection.call(api, 1, **fields, **given)
+            return not error_of(response) and response
 
-        return region.wait(f"request {key} is taken", probe)
+        return region.wait(f"{api} is taken", probe)
 
-    name = raw.string(f"{group}-{topic}")
-    with connection.socket, connection.input:
-        call(FIND_COORDINATOR, name + b"\1", 4)
-        call(FIND_COORDINATOR, raw.string(group) + b"\0", 4)
-        producer = call(INIT_PRODUCER_ID, name + struct.pack(">i", 300_000), 4)[6:]
-        call(ADD_OFFSETS, name + producer + raw.string(group), 4)
-        call(TXN_OFFSET_COMMIT, name + raw.string(group) + producer + struct.pack(">i", 1) +
-             raw.string(topic) + struct.pack(">iiqh", 1, 0, offset, -1), -2)
+    fields = {"transactional_id": f"{group}-{topic}", "group_id": group}
+    with Client(address) as connection:
+        call("FindCoordinator", key=fields["transactional_id"], key_type=1)
+        call("FindCoordinator", key=group)
+        producer = call("InitProducerId", transaction_timeout_ms=300_000)
+        fields |= {key: producer[key] for key in ("producer_id", "producer_epoch")}
+        call("AddOffsetsToTxn")
+        call("TxnOffsetCommit", name=topic, committed_offset=offset)
         yield
-        call(END_TXN, name + producer + b"\1", 4)
+        call("EndTxn", committed=True)
 
 
 @contextlib.contextmanager

@@ -2,8 +2,9 @@
 
 import json
 
+from tests.lib import balancers
 from tests.lib.harness import expect, guards
-from tests.lib.regions import Region, balancers
+from tests.lib.regions import Region
 
 IN_EU = ("--config", "moldau.residency=eu,uk")
 RULE = "moldau.residency=eu,uk of topic patients"

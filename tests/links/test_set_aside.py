@@ -3,8 +3,8 @@
 import json
 
 from tests.cluster.cut_wire import Transactions
-from tests.cluster.share_wire import ask
 from tests.lib.harness import expect, guards
+from tests.lib.messages import ask
 from tests.lib.regions import Region
 from tests.links.test_standby import Guarded
 

@@ -7,8 +7,11 @@ import os
 import pathlib
 import types
 
+from tests.kafka import pair
+from tests.lib import balancers
 from tests.lib.harness import expect, guards, kafka_tool
-from tests.lib.regions import Region, balancers, free_ports, numbered, pair
+from tests.lib.ports import free_ports
+from tests.lib.regions import Region, numbered
 
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 ALL = ("--copy", "acls,quotas,users")

@@ -4,9 +4,10 @@ import contextlib
 import struct
 import subprocess
 
-from tests.cluster.share_wire import Connection, ask
+from tests.lib import balancers
 from tests.lib.harness import MOLDAU, expect, guards
-from tests.lib.regions import Region, balancers, numbered
+from tests.lib.messages import Connection, ask
+from tests.lib.regions import Region, numbered
 from tests.links.test_continuity import back_up, restore, stops
 
 OUT_OF_RANGE, NOT_AVAILABLE = 1, 78

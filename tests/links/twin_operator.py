@@ -7,7 +7,7 @@ import contextlib
 import itertools
 import random
 
-from tests.cluster.share_wire import ask
+from tests.lib.messages import ask
 from tests.links.twin import GROUPS, ORDERS, OWN_SETTINGS, Twins
 
 NAMES = ("invoices", "prices", "clicks")

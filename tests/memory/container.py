@@ -12,8 +12,6 @@ import contextlib
 import os
 import pathlib
 import resource
-import socket
-import struct
 import threading
 
 from tests.lib.harness import Cluster, expect
@@ -77,45 +75,3 @@ def contained(folder, settings=None, roles=1, prepare=None):
         cluster.format()
         cluster.start()
         yield cluster
-
-
-def string(text):
-    return struct.pack(">h", len(text.encode())) + text.encode()
-
-
-def array(items):
-    items = list(items)
-    return struct.pack(">i", len(items)) + b"".join(items)
-
-
-def frame(key, version, body):
-    """A request with its size. The body of a flexible version begins with the header's tags."""
-    header = struct.pack(">hhi", key, version, 1) + string("memory")
-    return struct.pack(">i", len(header) + len(body)) + header + body
-
-
-class Connection:
-    """A socket to host:port that speaks in frames."""
-
-    def __init__(self, address, timeout=120):
-        host, port = address.rsplit(":", 1)
-        self.socket = socket.create_connection((host, int(port)), timeout)
-
-    def take(self, count):
-        taken = bytearray()
-        while len(taken) < count:
-            if not (piece := self.socket.recv(min(count - len(taken), 1 << 20))):
-                raise ConnectionError("closed by the other end")
-            taken += piece
-        return bytes(taken)
-
-    def response(self):
-        """Without its size and correlation id."""
-        return self.take(struct.unpack(">i", self.take(4))[0])[4:]
-
-    def call(self, key, version, body):
-        self.socket.sendall(frame(key, version, body))
-        return self.response()
-
-    def close(self):
-        self.socket.close()

@@ -3,11 +3,9 @@
 import dataclasses
 import functools
 import re
-import struct
 
 from tests.lib import messages
-from tests.memory import container
-from tests.memory.test_batches import plain_batch
+from tests.lib.batches import Record, batch
 
 REQUESTS = {each.key: each for each in messages.parse_all(messages.SCHEMAS)
             if each.kind == "request"}
@@ -31,7 +29,7 @@ DIGITS = {TEXT_MARK: b"abcdefghijklmnopqrstuvwxyz012345", NUMBER_MARK: bytes(ran
 
 # What takes a request past its first checks, by the name of the field.
 VALID = {
-    "acks": 1, "records": plain_batch([(b"k", b"v")]), "replica_id": -1, "broker_id": 1,
+    "acks": 1, "records": batch(Record(b"v", b"k")), "replica_id": -1, "broker_id": 1,
     "partition_max_bytes": 1 << 20, "max_records": 500, "batch_size": 500, "max_wait_ms": 0,
     "timeout_ms": 1000, "session_timeout_ms": 10_000, "rebalance_timeout_ms": 100,
     "resource_type": 2, "operation": 3, "permission_type": 3, "principal": "User:real", "host": "*",
@@ -96,10 +94,8 @@ class Case:
         """With its size; and how many of the entries had room."""
         writer = Filler(self, names, count)
         client_id = LONG_NAME if self.fill == LONG_BESIDE else "test"
-        frame = (struct.pack(">hhi", self.message.key, self.version, 1)
-                 + container.string(client_id)
-                 + b"\0" * writer.flexible + writer.structure(self.message.body, {}))
-        return struct.pack(">i", len(frame)) + frame, writer.count
+        body = writer.structure(self.message.body, {})
+        return messages.frame(self.message.api, self.version, body, client_id), writer.count
 
 
 class Enveloped(Case):
@@ -110,16 +106,9 @@ class Enveloped(Case):
 
     def frame(self, names, count):
         inner, count = super().frame(names, count)
-        return frame_of("Envelope", 0, names, request_data=inner[4:],
-                        request_principal=b"\0\0\5User\6admin\0\0",
-                        client_host_address=bytes([127, 0, 0, 1])), count
-
-
-def frame_of(api, version, names, **given):
-    message = messages.REQUESTS[api]
-    writer = messages.Writer(message, version, names)
-    return container.frame(message.key, version,
-                           b"\0" * writer.flexible + writer.structure(message.body, given))
+        return messages.request("Envelope", 0, names, request_data=inner[4:],
+                                request_principal=b"\0\0\5User\6admin\0\0",
+                                client_host_address=bytes([127, 0, 0, 1])), count
 
 
 class Filler(messages.Writer):

@@ -15,10 +15,11 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
+from tests.lib.client import Client, fetch_fields
 from tests.lib.harness import Failure, expect
-from tests.memory.container import DESCRIPTORS, Connection, array, frame, string
+from tests.lib.messages import encode, frame, request
+from tests.memory.container import DESCRIPTORS
 
-PRODUCE, FETCH, API_VERSIONS, DESCRIBE_CONFIGS = 0, 1, 18, 32
 TOPIC, PARTITIONS = "t", 8
 MIB = 1 << 20
 LARGEST_REQUEST = 32 * MIB
@@ -35,14 +36,14 @@ class Door:
     tls: ssl.SSLContext | None = None
 
     def connect(self):
-        connection = Connection(self.address)
+        connection = Client(self.address)
         if self.tls:
             connection.socket = self.tls.wrap_socket(connection.socket, server_hostname="127.0.0.1")
         return connection
 
     def serves(self):
-        with contextlib.suppress(OSError), contextlib.closing(self.connect()) as connection:
-            return connection.call(API_VERSIONS, 0, b"")[:2] == b"\0\0"
+        with contextlib.suppress(OSError), self.connect() as connection:
+            return not connection.error("ApiVersions", 0)
         return False
 
 
@@ -88,12 +89,11 @@ def at_once(count, work):
         return [result for result in pool.map(attempt, range(count)) if result is not None]
 
 
-def call_at_once(door, count, request):
+def call_at_once(door, count, data):
     def call(_):
-        with contextlib.closing(door.connect()) as connection:
-            connection.call(API_VERSIONS, 0, b"")
-            connection.socket.sendall(request)
-            return len(connection.response())
+        with door.connect() as connection:
+            connection.exchange(request("ApiVersions", 0))
+            return len(connection.exchange(data))
 
     return at_once(count, call)
 
@@ -105,10 +105,10 @@ def fill(cluster, records=40_000):
                 "--linger", 200, "--keep")
 
 
-def fetch(offset=0, wait_ms=0, bytes_min=1, padding=0):
-    partitions = array(struct.pack(">iqqi", each, offset, -1, MIB) for each in range(PARTITIONS))
-    return frame(FETCH, 5, struct.pack(">iiiib", -1, wait_ms, bytes_min, 50 * MIB, 0)
-                 + array([string(TOPIC) + partitions]) + bytes(padding))
+def fetch(wait_ms=0, bytes_min=1, padding=0, topic=TOPIC, partitions=PARTITIONS):
+    fields = fetch_fields(topic, [(each, 0) for each in range(partitions)]) | {
+        "max_wait_ms": wait_ms, "min_bytes": bytes_min, "max_bytes": 50 * MIB}
+    return frame("Fetch", 5, encode("Fetch", 5, **fields) + bytes(padding))
 
 
 def slow_consumers(door):
@@ -123,8 +123,7 @@ def eager_consumers(door):
 
 
 def largest_requests(door):
-    request = frame(API_VERSIONS, 0, bytes(LARGEST_REQUEST - 100))
-    if not call_at_once(door, 24, request):
+    if not call_at_once(door, 24, frame("ApiVersions", 0, bytes(LARGEST_REQUEST - 100))):
         raise Unserved("none of the largest requests was served")
 
 
@@ -134,18 +133,20 @@ def large_polls(door):
 
 def dense_requests(door):
     """Eight bytes for each partition, which become far more when they are decoded."""
+    # The schema's writer would take seconds for these lists.
+    head = encode("Produce", 3, acks=1, timeout_ms=1000, name=TOPIC, partition_data=[])[:-4]
     for count in (10_000, 50_000, 200_000):
-        partitions = array(struct.pack(">ii", each, -1) for each in range(count))
-        body = struct.pack(">hhi", -1, 1, 1000) + array([string(TOPIC) + partitions])
-        served = call_at_once(door, 30, frame(PRODUCE, 3, body))
+        partitions = b"".join(struct.pack(">ii", each, -1) for each in range(count))
+        served = call_at_once(door, 30, frame("Produce", 3, head + count.to_bytes(4) + partitions))
         if count == 10_000 and not served:
             raise Unserved(f"no request with {count} partitions was served")
 
 
 def unread_descriptions(door):
     """DescribeConfigs of the topic, so often that each response has some hundred KB."""
-    resources = array([b"\x02" + string(TOPIC) + struct.pack(">i", -1)] * 16)
-    with crowd(door, CROWD // 2, frame(DESCRIBE_CONFIGS, 1, resources + b"\x01") * 16) as clients:
+    asked = request("DescribeConfigs", 1, resources=[{}] * 16, resource_type=2, resource_name=TOPIC,
+                    configuration_keys=None, include_synonyms=True)
+    with crowd(door, CROWD // 2, asked * 16) as clients:
         wait_until_quiet(clients)
 
 
@@ -210,7 +211,7 @@ def syslog_senders(door):
 
 def syslog_flood(door):
     def send(_):
-        with contextlib.closing(door.connect()) as sender:
+        with door.connect() as sender:
             sender.socket.sendall((b"\1" * 999 + b"\n") * 100)
 
     at_once(200, send)

@@ -53,15 +53,12 @@ class Scales:
         self.store()
 
     def connect(self, door, user):
-        connection = messages.Connection(self.doors[door], user, PASSWORD)
-        connection.open()
-        return connection
+        return messages.Connection(self.doors[door], user, PASSWORD).open()
 
     def must(self, api, version, names, **given):
         def succeeds():
             response = self.bystander.ask(api, version, names, **given)
-            return response and not any(value for path, value in messages.leaves(response)
-                                        if path.endswith("error_code")) and response
+            return response and not messages.error_of(response) and response
 
         return self.cluster.wait(f"{api} of another user succeeds", succeeds)
 

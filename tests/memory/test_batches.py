@@ -1,51 +1,14 @@
 """Small zstd batches that unpack to much, and every reader that a node has for them."""
 
 import json
-import struct
-import time
-import urllib.request
 
+from tests.lib.batches import batch_around, varint
+from tests.lib.client import Client
 from tests.lib.harness import expect
-from tests.memory.container import Connection, array, contained, string
+from tests.memory.container import contained
 
 MESSAGE_TOO_LARGE = 10
 BLOCK = 1 << 17
-
-
-def varint(number):
-    number, encoded = 2 * number, b""
-    while number > 127:
-        number, encoded = number >> 7, encoded + bytes([number & 127 | 128])
-    return encoded + bytes([number])
-
-
-def crc_of_byte(crc):
-    for _ in range(8):
-        crc = (crc >> 1) ^ (0x82F63B78 * (crc & 1))
-    return crc
-
-
-CRC_TABLE = [crc_of_byte(byte) for byte in range(256)]
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc = (crc >> 8) ^ CRC_TABLE[(crc ^ byte) & 255]
-    return crc ^ 0xFFFFFFFF
-
-
-def batch_of(codec, count, body):
-    now = int(time.time() * 1000)
-    covered = struct.pack(">hiqqqhii", codec, count - 1, now, now, -1, -1, -1, count) + body
-    return struct.pack(">qiibI", 0, len(covered) + 9, -1, 2, crc32c(covered)) + covered
-
-
-def plain_batch(records):
-    """Of pairs of key and value."""
-    fields = (b"\0\0" + varint(index) + varint(len(key)) + key + varint(len(value)) + value + b"\0"
-              for index, (key, value) in enumerate(records))
-    return batch_of(0, len(records), b"".join(varint(len(each)) + each for each in fields))
 
 
 def zstd_batch(keys, blocks, window_log=17):
@@ -59,17 +22,12 @@ def zstd_batch(keys, blocks, window_log=17):
         head = varint(len(fields) + blocks * BLOCK + 1) + fields
         frame += block(len(head), head) + block(BLOCK, b"v") * blocks
         frame += block(1, b"\0", last=index == len(keys) - 1)
-    return batch_of(4, len(keys), frame)
+    return batch_around(frame, len(keys), codec=4)
 
 
 def produce(cluster, topic, batch):
-    """The error code."""
-    partition = struct.pack(">ii", 0, len(batch)) + batch
-    connection = Connection(cluster[1].bootstrap)
-    response = connection.call(0, 7, struct.pack(">hhi", -1, -1, 60_000)
-                               + array([string(topic) + array([partition])]))
-    connection.close()
-    return struct.unpack_from(">h", response, 4 + len(string(topic)) + 8)[0]
+    with Client(cluster[1].bootstrap) as client:
+        return client.produce(topic, batch, version=7)
 
 
 def create(cluster, *settings):
@@ -87,9 +45,8 @@ def test_lookups_the_console_and_compaction_read_a_batch_of_240_mb(folder):
         expect(produce(cluster, "packed", zstd_batch(keys, 8)) == 0, "the batch was refused")
 
         def offsets():
-            url = f"http://127.0.0.1:{cluster[1].http}/v1/topics/packed/records"
-            with urllib.request.urlopen(url + "?order=oldest&limit=3") as page:
-                return {record["offset"] for record in json.load(page)["items"]}
+            _, page = cluster[1].get("/v1/topics/packed/records?order=oldest&limit=3")
+            return {record["offset"] for record in json.loads(page)["items"]}
 
         def compacted():
             produce(cluster, "packed", zstd_batch(["last"], 1))

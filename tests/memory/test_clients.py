@@ -2,15 +2,16 @@
 
 import contextlib
 import select
-import struct
 
+from tests.lib.batches import Record, batch
+from tests.lib.client import Client
 from tests.lib.harness import expect, thorough
+from tests.lib.messages import request
 from tests.memory import loads
-from tests.memory.container import Connection, array, contained, frame, string
-from tests.memory.test_batches import plain_batch
+from tests.memory.container import contained
 from tests.memory.test_stored import (
-    NOT_AVAILABLE, SETTINGS, begin_transaction, code, connect, fill_offsets, first_heartbeat, sized,
-    used, write_to,
+    NOT_AVAILABLE, SETTINGS, HEARTBEAT, begin_transaction, classic_join, connect, fill_offsets,
+    first_heartbeat, used, write_to,
 )
 
 
@@ -26,15 +27,13 @@ def restart_with(cluster, key, value):
 
 def test_consumers_return_to_groups_whose_offsets_are_beyond_the_limit(folder):
     def join(group):
-        body = (string(group) + struct.pack(">ii", 60_000, 60_000) + string("")
-                + string("consumer") + array([string("range") + sized(b"")]))
-        return code(connection.call(11, 2, body), 4)
+        return connection.error("JoinGroup", 2, **classic_join(group, timeout_ms=60_000))
 
     with contained(folder, {**SETTINGS, "moldau.groups.bytes": 4 << 20}) as cluster:
         fill_offsets(cluster, connect(cluster))
         connection = restart_with(cluster, "moldau.groups.bytes", 2 << 20)
         expect(join("reader-0") == 0, "a member of the classic protocol was refused")
-        error = code(connection.call(*first_heartbeat("reader-1", ["read"])), 5)
+        error = connection.error(*HEARTBEAT, **first_heartbeat("reader-1", ["read"]))
         expect(error == 0, f"a member of the consumer protocol got the error {error}")
         described = cluster.run("group", "describe", "reader-1").stdout
         expect("Assigning" not in described, f"it got no partitions: {described[:300]}")
@@ -46,8 +45,8 @@ def test_transactions_go_on_while_their_ids_are_beyond_the_limit(folder):
         cluster.create_topic("written", 1)
         connection = connect(cluster)
         for number in range(200):
-            name = string(f"writer-{number}".ljust(500, "x"))
-            expect(not code(connection.call(22, 1, name + struct.pack(">i", 60_000)), 4), number)
+            name = f"writer-{number}".ljust(500, "x")
+            expect(not connection.init_producer(name)["error_code"], number)
         cluster[1].stop()
         cluster[1].settings["moldau.transactions.bytes"] = 1 << 16
         cluster.start()
@@ -60,9 +59,9 @@ def test_transactions_go_on_while_their_ids_are_beyond_the_limit(folder):
 def test_requests_beyond_the_share_of_large_ones_are_served(folder):
     with contained(folder) as cluster:
         cluster.create_topic("large", 1, "--config", "max.message.bytes=30000000")
-        records = array([string("large") + array([bytes(4) + sized(bytes(25_000_000))])])
-        request = frame(loads.PRODUCE, 3, struct.pack(">hhi", -1, 1, 60_000) + records)
-        served = loads.call_at_once(loads.Door(cluster[1].bootstrap), 4, request)
+        large = request("Produce", 3, acks=1, timeout_ms=60_000, name="large",
+                        records=bytes(25_000_000))
+        served = loads.call_at_once(loads.Door(cluster[1].bootstrap), 4, large)
         expect(len(served) == 4, f"only {len(served)} of 4 requests got a response")
 
 
@@ -72,7 +71,7 @@ def test_consumers_on_eight_cores_take_turns_at_the_largest_batches(folder):
     with contained(folder, {**SETTINGS, "moldau.cores": 8}) as cluster:
         cluster.create_topic(loads.TOPIC, loads.PARTITIONS, "--config",
                              "max.message.bytes=33500000")
-        write_to(cluster, loads.TOPIC, range(loads.PARTITIONS), plain_batch([(b"k", bytes(size))]))
+        write_to(cluster, loads.TOPIC, range(loads.PARTITIONS), batch(Record(bytes(size), b"k")))
         cluster[1].stop()
         cluster.start()
         cluster.wait("the partitions have a leader", lambda: cluster.leader(loads.TOPIC))
@@ -83,8 +82,8 @@ def test_consumers_on_eight_cores_take_turns_at_the_largest_batches(folder):
 def test_a_large_batch_is_not_kept_out_by_a_partition_with_small_ones(folder):
     with contained(folder, SETTINGS) as cluster:
         cluster.create_topic(loads.TOPIC, loads.PARTITIONS, "--config", "max.message.bytes=9000000")
-        write_to(cluster, loads.TOPIC, [0], plain_batch([(b"k", bytes(5_000_000))]))
-        write_to(cluster, loads.TOPIC, range(1, loads.PARTITIONS), plain_batch([(b"k", b"v")]))
+        write_to(cluster, loads.TOPIC, [0], batch(Record(bytes(5_000_000), b"k")))
+        write_to(cluster, loads.TOPIC, range(1, loads.PARTITIONS), batch(Record(b"v", b"k")))
         # One for each loop. Together they would lack memory, and take what either loop can read.
         for _ in range(2):
             (size,) = loads.call_at_once(loads.Door(cluster[1].bootstrap), 1, loads.fetch())
@@ -105,10 +104,10 @@ def test_metadata_is_served_while_slow_consumers_hold_the_memory_for_responses(f
             taken = 'moldau_limit_used{limit="moldau.answer.bytes",loop="0"}'
             cluster.wait("responses fill their memory",
                          lambda: trickle() or cluster[1].metric(taken) > 12 * loads.MIB)
-            client = Connection(cluster[1].bootstrap)
+            client = Client(cluster[1].bootstrap)
             for _ in range(20):
-                client.socket.sendall(frame(3, 1, struct.pack(">i", -1)))
+                client.send("Metadata", 1, topics=None)
                 # In these rounds no consumer takes as much as one batch.
                 expect(any(trickle() or select.select([client.socket], [], [], 0.25)[0]
                            for _ in range(16)), "Metadata waits for the consumers")
-                client.response()
+                client.receive()

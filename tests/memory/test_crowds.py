@@ -3,43 +3,37 @@
 import contextlib
 import signal
 import socket
-import struct
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.lib.harness import expect
+from tests.lib.messages import message_of, request
 from tests.memory import loads
-from tests.memory.container import Connection, array, frame, string
-from tests.memory.full_requests import MADE_UP, REAL, REPEATED, REQUESTS, Case, lists_of
-from tests.memory.scales import ADMIN, BYSTANDER, NOBODY, PARTITIONS, PASSWORD, on_scales
+from tests.memory.full_requests import MADE_UP, REAL, REPEATED, Case, lists_of
+from tests.memory.scales import ADMIN, BYSTANDER, NOBODY, PARTITIONS, on_scales
+from tests.memory.test_stored import classic_join
 
-FETCH, JOIN_GROUP, SASL_HANDSHAKE, DELETE_TOPICS, WRITE_TXN_MARKERS = 1, 11, 17, 20, 27
-SASL_AUTHENTICATE, SHARE_FETCH = 36, 78
 CROWD = 1500
 
 
 @contextlib.contextmanager
 def logged_in(scales, door, user, count):
-    login = f"\0{user}\0{PASSWORD}".encode()
     with contextlib.ExitStack() as stack:
-        connections = []
-        for _ in range(count):
-            connection = Connection(f"127.0.0.1:{scales.doors[door]}")
-            connections.append(stack.enter_context(contextlib.closing(connection)))
+        connections = [stack.enter_context(scales.connect(door, user)) for _ in range(count)]
+        for connection in connections:
             connection.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
-            connection.call(SASL_HANDSHAKE, 1, string("PLAIN"))
-            connection.call(SASL_AUTHENTICATE, 1, struct.pack(">i", len(login)) + login)
         yield connections
 
 
-def filled(scales, key, version, field, fill, count):
-    path = next(path for path in lists_of(REQUESTS[key].body, version) if path[-1].name == field)
-    return Case(REQUESTS[key], version, path, fill).frame(scales.names, count)[0]
+def filled(scales, api, version, field, fill, count):
+    message = message_of(f"{api}Request")
+    path = next(path for path in lists_of(message.body, version) if path[-1].name == field)
+    return Case(message, version, path, fill).frame(scales.names, count)[0]
 
 
-def burst(folder, door, user, *request):
+def burst(folder, door, user, *case):
     """The node finds all requests at once."""
     with on_scales(folder) as scales, logged_in(scales, door, user, CROWD) as connections:
-        data = filled(scales, *request)
+        data = filled(scales, *case)
         scales.node.process.send_signal(signal.SIGSTOP)
         for connection in connections:
             connection.socket.sendall(data)
@@ -49,25 +43,24 @@ def burst(folder, door, user, *request):
 
 
 def test_a_burst_of_small_fetches(folder):
-    burst(folder / "routed", "routed", ADMIN, FETCH, 4, "partitions", REPEATED, 500)
-    burst(folder / "shared", "users", ADMIN, SHARE_FETCH, 1, "partitions", MADE_UP, 1300)
+    burst(folder / "routed", "routed", ADMIN, "Fetch", 4, "partitions", REPEATED, 500)
+    burst(folder / "shared", "users", ADMIN, "ShareFetch", 1, "partitions", MADE_UP, 1300)
 
 
 def test_a_burst_of_requests_that_wait_for_no_memory(folder):
-    burst(folder, "users", ADMIN, WRITE_TXN_MARKERS, 1, "partition_indexes", REPEATED, 495)
+    burst(folder, "users", ADMIN, "WriteTxnMarkers", 1, "partition_indexes", REPEATED, 495)
 
 
 def test_a_burst_on_the_controllers_listener(folder):
-    burst(folder, "controller", NOBODY, DELETE_TOPICS, 5, "topic_names", MADE_UP, 1600)
+    burst(folder, "controller", NOBODY, "DeleteTopics", 5, "topic_names", MADE_UP, 1600)
 
 
 def test_responses_of_a_controller_that_nobody_reads(folder):
-    topics = array([string("n" * 30_000) + array([bytes(16)])] * 60)
-    request = frame(FETCH, 4, struct.pack(">iiiib", -1, 0, 0, 0, 0) + topics)
+    fetch = request("Fetch", 4, max_wait_ms=0, max_bytes=0, topics=[{"topic": "n" * 30_000}] * 60)
     with (on_scales(folder) as scales, logged_in(scales, "controller", NOBODY, 400) as connections,
           ThreadPoolExecutor(8) as pool):
         for connection in connections:
-            pool.submit(connection.socket.sendall, request)
+            pool.submit(connection.socket.sendall, fetch)
         try:
             loads.wait_until_quiet(connections)
             scales.serve_bystander()
@@ -79,13 +72,11 @@ def test_responses_of_a_controller_that_nobody_reads(folder):
 
 def test_joins_that_wait_keep_out_no_consumer(folder):
     counts = [20_000] * 8 + [700] * 100 + [20] * 100
-    head = (string("crowd") + struct.pack(">ii", 300_000, 300_000) + string("")
-            + string("consumer"))
+    join = classic_join("crowd", timeout_ms=300_000) | {"name": REAL}
     with (on_scales(folder, {"group.initial.rebalance.delay.ms": 300_000}) as scales,
           logged_in(scales, "users", ADMIN, len(counts)) as members):
         for member, count in zip(members, counts, strict=True):
-            protocols = array([string(REAL) + bytes(4)] * count)
-            member.socket.sendall(frame(JOIN_GROUP, 3, head + protocols))
+            member.send("JoinGroup", 3, **join, protocols=[{}] * count)
             scales.serve_bystander()
         partitions = [{"partition": each} for each in range(PARTITIONS)]
         assignments = [{"member_id": f"{each:037}"} for each in range(1000)]

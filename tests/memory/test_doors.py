@@ -11,8 +11,9 @@ from concurrent.futures import ThreadPoolExecutor
 from tests.lib import ports
 from tests.lib.balancers import Edge, add_listener, make_certificates, stores
 from tests.lib.harness import MOLDAU, Failure, expect, thorough
+from tests.lib.messages import frame
 from tests.memory import loads, test_features, test_stored
-from tests.memory.container import LIMIT, Watch, anonymous_mb, contained, frame
+from tests.memory.container import LIMIT, Watch, anonymous_mb, contained
 from tests.memory.loads import PARTITIONS, TOPIC, Door, fill
 
 KAFKA_DOORS = ("plain", "tls", "routed", "edge")
@@ -119,14 +120,14 @@ def test_all_listeners_under_load_while_stored_state_is_full(folder):
         cluster[2].stop()
         connection = test_stored.connect(cluster)
         test_features.fill_key_indexes(cluster, 50)
-        test_stored.create_topics(connection, ["written"], 200)
+        connection.create_topics(["written"], partitions=200)
         test_stored.fill_offsets(cluster, connection)
         test_stored.fill_transactions(connection)
         cluster.start(cluster[2])
 
     def list_state():
-        for request in test_stored.LISTINGS.values():
-            loads.call_at_once(doors["plain"], 8, frame(*request))
+        for listing in test_stored.listings().values():
+            loads.call_at_once(doors["plain"], 8, listing)
 
     settings = {**test_stored.SETTINGS, "moldau.audit.enable": "true",
                 "offsets.topic.replication.factor": 1}
@@ -143,13 +144,12 @@ def test_all_listeners_under_load_while_stored_state_is_full(folder):
 
 
 def test_pipelined_requests_end_anywhere_in_the_staging_block(folder):
-    with contained(folder) as cluster, \
-            contextlib.closing(Door(cluster[1].bootstrap).connect()) as client:
-        expected = client.call(loads.API_VERSIONS, 0, b"")
+    with contained(folder) as cluster, Door(cluster[1].bootstrap).connect() as client:
+        expected = client.exchange(frame("ApiVersions", 0, b""))
         for size in (0, *range(4040, 4090), *range(8120, 8180), 70_000):
             sizes = (size, 0, 3000, size, 1)
-            client.socket.sendall(b"".join(frame(loads.API_VERSIONS, 0, bytes(n)) for n in sizes))
-            expect(all(client.response() == expected for _ in sizes), f"wrong after {size} bytes")
+            client.write(b"".join(frame("ApiVersions", 0, bytes(n)) for n in sizes))
+            expect(all(client.receive() == expected for _ in sizes), f"wrong after {size} bytes")
 
 
 def test_a_body_of_too_many_lines_is_refused_while_it_is_split(folder):
@@ -193,8 +193,7 @@ def test_a_follower_comes_back_while_clients_hold_all_memory_of_its_listener(fol
             def take_all_connections():
                 with contextlib.suppress(ConnectionError):
                     for _ in range(3000):
-                        client = held.enter_context(contextlib.closing(door.connect()))
-                        client.call(loads.API_VERSIONS, 0, b"")
+                        held.enter_context(door.connect()).call("ApiVersions", 0)
                     raise Failure("the leader refuses no client")
 
             def has_caught_up():

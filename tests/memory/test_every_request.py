@@ -26,14 +26,10 @@ SECOND_TRY = {LONG_AROUND: 360, LONG_BESIDE: 1000}
 
 def send(scales, door, user, frame):
     """Whether a response came, also to the request in an Envelope."""
-    with (contextlib.suppress(ConnectionError),
-          contextlib.closing(scales.connect(door, user)) as connection):
-        connection.stream.write(frame)
-        connection.stream.flush()
-        size = connection.stream.read(4)
-        response = size and connection.stream.read(struct.unpack(">i", size)[0])
+    with contextlib.suppress(ConnectionError), scales.connect(door, user) as connection:
+        response = connection.exchange(frame)
         # An Envelope ends with its error code and its tags.
-        return bool(response) and (frame[4:6] != ENVELOPE or response.endswith(bytes(3)))
+        return frame[4:6] != ENVELOPE or response.endswith(bytes(3))
     return False
 
 

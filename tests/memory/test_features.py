@@ -2,18 +2,20 @@
 
 import contextlib
 
+from tests.lib.batches import Record, batch
+from tests.lib.client import Client
 from tests.lib.harness import expect, guards, thorough
+from tests.lib.messages import request
 from tests.lib.regions import Region
 from tests.memory import loads, test_stored
-from tests.memory.container import LIMIT, Connection, Watch, array, contained, frame, string
-from tests.memory.test_batches import plain_batch
-from tests.memory.test_stored import SETTINGS, code, write_to
+from tests.memory.container import LIMIT, Watch, contained
+from tests.memory.test_stored import SETTINGS, write_to
 
 QUICK_DISK = {"moldau.log.sync": "os", "moldau.journal.bytes": 16 << 20}
 
 
 def table(keys, value):
-    return plain_batch([(b"%d" % key, value) for key in range(keys)])
+    return batch(*(Record(value, b"%d" % key) for key in range(keys)))
 
 
 def fill_key_indexes(cluster, partitions):
@@ -54,7 +56,7 @@ def linked(folder, settings=None):
 @thorough
 def test_as_many_links_as_may_be_copy_at_once_while_stored_state_is_full(folder):
     topics = [f"t{number}" for number in range(100)]
-    batch = plain_batch([(b"k", bytes(900_000))])
+    large = batch(Record(bytes(900_000), b"k"))
     with linked(folder, SETTINGS) as (source, receiver):
         for topic in topics:
             source.create_topic(topic, 4)
@@ -62,14 +64,14 @@ def test_as_many_links_as_may_be_copy_at_once_while_stored_state_is_full(folder)
         for topic in topics:
             receiver.wait_for_no_lag(topic, topic)
         connection = test_stored.connect(receiver)
-        test_stored.create_topics(connection, ["written"], 200)
+        connection.create_topics(["written"], partitions=200)
         test_stored.fill_offsets(receiver, connection)
         test_stored.fill_transactions(connection)
         test_stored.fill_producers(receiver, connection)
         test_stored.fill_acls(receiver, connection)
         receiver[1].stop()
         for topic in topics * 2:
-            write_to(source, topic, range(4), batch)
+            write_to(source, topic, range(4), large)
         receiver.start()
         for topic in topics:
             receiver.wait(f"{topic} is copied", lambda topic=topic: all(
@@ -101,15 +103,16 @@ def test_audit_entries_wait_at_their_limit(folder):
     settings = {**SETTINGS, "moldau.audit.enable": "true", "moldau.audit.rate": 1_000_000,
                 "super.users": "", "allow.everyone.if.no.acl.found": "true",
                 "offsets.topic.replication.factor": 1}
-    denied = b"\3" + string("*") + b"\3" + string("User:ANONYMOUS") + string("*") + b"\2\2"
-    names = array(string(str(number).ljust(2_000, "g")) for number in range(1_000))
+    names = [str(number).ljust(2_000, "g") for number in range(1_000)]
+    describe = request("DescribeGroups", 0, groups=names)
     with contained(folder, settings, ["controller", "broker", "broker"]) as cluster:
-        expect(not code(Connection(cluster[2].bootstrap).call(30, 1, array([denied])), 8), "no ACL")
+        expect(not Client(cluster[2].bootstrap).create_acls(
+            ["*"], "User:ANONYMOUS", resource_type=3, operation=2, permission_type=2), "no ACL")
         leader = cluster.wait("the trail has a leader", lambda: cluster.leader("__moldau_audit"))
         leader.stop()
         other = cluster[3] if leader is cluster[2] else cluster[2]
         for _ in range(20):
-            loads.call_at_once(loads.Door(other.bootstrap), 8, frame(15, 0, names))
+            loads.call_at_once(loads.Door(other.bootstrap), 8, describe)
         waiting = other.metric("moldau_audit_waiting")
         dropped = other.metric('moldau_audit_dropped_total{kind="denial"}')
         expect(waiting > 500 and dropped > 100_000, f"{waiting} wait, and {dropped} were dropped")

@@ -4,14 +4,16 @@ import contextlib
 import dataclasses
 import struct
 
+from tests.lib.batches import Record, batch
 from tests.lib.harness import expect, thorough
+from tests.lib.messages import decode, request
 from tests.memory import loads
-from tests.memory.container import array, contained, frame, string
-from tests.memory.full_requests import REAL, TEXT_MARK, VALID, frame_of, messages, numbered
+from tests.memory.container import contained
+from tests.memory.full_requests import REAL, TEXT_MARK, VALID, numbered
 from tests.memory.scales import ADMIN, MIB, PARTITIONS, on_scales
-from tests.memory.test_batches import plain_batch, zstd_batch
+from tests.memory.test_batches import zstd_batch
+from tests.memory.test_stored import classic_join
 
-LIST_OFFSETS, JOIN_GROUP = 2, 11
 COORDINATOR_NOT_AVAILABLE = 15
 
 
@@ -48,28 +50,26 @@ def test_a_monitor_may_ask_many_groups_for_the_same_partitions(folder):
 
 
 def test_searches_by_time_in_many_large_batches(folder):
-    batch = plain_batch([(b"k", bytes(900_000))])
-    asked = array(struct.pack(">iq", each, 1) for each in range(PARTITIONS))
-    request = frame(LIST_OFFSETS, 1, struct.pack(">i", -1) + array([string(REAL) + asked]))
+    large = batch(Record(bytes(900_000), b"k"))
+    asked = request("ListOffsets", 1, replica_id=-1, name=REAL, timestamp=1,
+                    partitions=[{"partition_index": each} for each in range(PARTITIONS)])
     with on_scales(folder) as scales:
         for each in range(PARTITIONS):
-            scales.must("Produce", 9, scales.names, acks=1, index=each, records=batch)
-        served = loads.call_at_once(loads.Door(scales.node.bootstrap), 16, request)
+            scales.must("Produce", 9, scales.names, acks=1, index=each, records=large)
+        served = loads.call_at_once(loads.Door(scales.node.bootstrap), 16, asked)
         expect(len(served) == 16, f"only {len(served)} were served")
 
 
 def join(member=""):
-    return frame(JOIN_GROUP, 1, string("crowd") + struct.pack(">ii", 300_000, 300_000)
-                 + string(member) + string("other")
-                 + array([string("p") + struct.pack(">i", 1000) + bytes(1000)]))
+    return request("JoinGroup", 1, **classic_join("crowd", member, bytes(1000), 300_000)
+                   | {"protocol_type": "other", "name": "p"})
 
 
 def test_a_leader_that_asks_for_its_members_on_many_connections(folder):
     with on_scales(folder, {"group.initial.rebalance.delay.ms": 1000}) as scales:
         door = loads.Door(scales.node.bootstrap)
         with loads.crowd(door, 500, join()) as members:
-            kind = messages.RESPONSES["JoinGroup"]
-            leader = messages.Reader(members[0].response(), kind, 1).structure(kind.body)["leader"]
+            leader = decode("JoinGroup", 1, members[0].receive())["leader"]
         expect(leader, "the group has no leader")
         with loads.crowd(door, loads.CROWD, join(leader) * 4) as copies:
             loads.wait_until_quiet(copies)
@@ -91,9 +91,7 @@ def poll_on_many_connections(scales, door, polls):
     """The epochs of a session must arrive in order: each poll has a round trip's lead."""
     with contextlib.ExitStack() as stack, scales.weighing() as weight:
         for poll in polls:
-            connection = stack.enter_context(contextlib.closing(scales.connect(door, ADMIN)))
-            connection.stream.write(poll)
-            connection.stream.flush()
+            stack.enter_context(scales.connect(door, ADMIN)).write(poll)
         scales.serve_bystander()
         held = scales.memory()[0]
     expect(held + weight.peak < 128 * MIB, f"polls at {door} took {held + weight.peak} bytes")
@@ -111,7 +109,7 @@ def test_a_session_that_many_connections_poll(folder):
                                   session_epoch=0, forgotten_topics_data=[])["session_id"]
             expect(session, "the node makes no session")
             poll_on_many_connections(scales, door, (
-                frame_of("Fetch", 12, names, session_id=session, session_epoch=epoch, **waiting)
+                request("Fetch", 12, names, session_id=session, session_epoch=epoch, **waiting)
                 for epoch in range(1, 250)))
 
 
@@ -126,31 +124,30 @@ def test_a_share_session_that_many_connections_poll(folder):
         scales.must("ShareFetch", 1, names, partitions=each, acknowledgement_batches=[],
                     max_wait_ms=1000, **member)
         poll_on_many_connections(scales, "users", (
-            frame_of("ShareFetch", 1, names, share_session_epoch=epoch, topics=[],
-                     max_wait_ms=60_000, **member) for epoch in range(1, 500)))
+            request("ShareFetch", 1, names, share_session_epoch=epoch, topics=[],
+                    max_wait_ms=60_000, **member) for epoch in range(1, 500)))
 
 
 def test_unread_responses_of_a_controller_without_acls(folder):
-    request = frame_of("DeleteTopics", 4, messages.Names(),
-                       topic_names=[f"{number:030000}" for number in range(50)])
+    asked = request("DeleteTopics", 4, topic_names=[f"{number:030000}" for number in range(50)])
     with contained(folder) as cluster:
         door = loads.Door(cluster[1].controller)
-        with loads.crowd(door, 250, request) as clients:
+        with loads.crowd(door, 250, asked) as clients:
             loads.wait_until_quiet(clients)
         cluster.create_topic("served")
         sizes = cluster.wait("large responses come again",
-                             lambda: loads.call_at_once(door, 1, request))
+                             lambda: loads.call_at_once(door, 1, asked))
         expect(sizes[0] > MIB, "the response is small")
 
 
 def test_crowds_of_produces_full_of_compressed_batches(folder):
-    batch = zstd_batch(["k"], 64, window_log=23)
+    packed = zstd_batch(["k"], 64, window_log=23)
     each = [{"index": n} for n in range(PARTITIONS)]
     with on_scales(folder) as scales:
-        given = {"acks": 1, "records": batch, "partition_data": each, "timeout_ms": 60_000}
+        given = {"acks": 1, "records": packed, "partition_data": each, "timeout_ms": 60_000}
         scales.must("Produce", 9, scales.names, **given)
-        request = frame_of("Produce", 9, scales.names, **given)
-        served = loads.call_at_once(loads.Door(scales.node.bootstrap), 16, request)
+        asked = request("Produce", 9, scales.names, **given)
+        served = loads.call_at_once(loads.Door(scales.node.bootstrap), 16, asked)
         expect(len(served) == 16, f"only {len(served)} were served")
 
 
@@ -167,18 +164,17 @@ def test_a_produce_full_of_batches_that_the_topic_stores_unpacked(folder):
 
 @thorough
 def test_bursts_of_routed_fetches_that_wait(folder):
-    def poll(connection, request):
-        with contextlib.closing(connection):
-            connection.stream.write(request)
-            connection.stream.flush()
-            return connection.stream.read(4) or None
+    def poll(connection, asked):
+        with connection:
+            connection.write(asked)
+            return connection.read(4) or None
 
     def burst(entries, count):
-        request = frame_of("Fetch", 7, scales.names, max_wait_ms=1000, min_bytes=MIB,
-                           partition_max_bytes=MIB, forgotten_topics_data=[],
-                           partitions=[{"partition": n % PARTITIONS} for n in range(entries)])
+        asked = request("Fetch", 7, scales.names, max_wait_ms=1000, min_bytes=MIB,
+                        partition_max_bytes=MIB, forgotten_topics_data=[],
+                        partitions=[{"partition": n % PARTITIONS} for n in range(entries)])
         connections = [scales.connect("routed", ADMIN) for _ in range(count)]
-        return loads.at_once(count, lambda number: poll(connections[number], request))
+        return loads.at_once(count, lambda number: poll(connections[number], asked))
 
     with on_scales(folder) as scales:
         for entries, count in ((300, 600), (3000, 100), (12_000, 40), (28_000, 20)):

@@ -2,19 +2,15 @@
 
 import contextlib
 import select
-import struct
 
 from tests.lib.harness import expect
 from tests.memory import loads
-from tests.memory.container import array, frame, string
 from tests.memory.test_doors import all_doors
 
 
 def news_fetch(topic):
     """Each node leads one of the partitions."""
-    partitions = array(struct.pack(">iqqi", each, 0, -1, loads.MIB) for each in range(2))
-    return frame(loads.FETCH, 5, struct.pack(">iiiib", -1, 10_000, 1, 50 * loads.MIB, 0)
-                 + array([string(topic) + partitions]))
+    return loads.fetch(wait_ms=10_000, topic=topic, partitions=2)
 
 
 def is_served_among(consumers, client):
@@ -37,16 +33,15 @@ def check_passing(folder, kind):
             cluster.create_topic(topic, 2)
             for partition in range(2):
                 cluster.run("produce", topic, "--partition", partition, text=text + "\n")
-            clients[topic] = stack.enter_context(contextlib.closing(doors[kind].connect()))
-            clients[topic].socket.sendall(news_fetch(topic))
-            clients[topic].response()
+            clients[topic] = stack.enter_context(doors[kind].connect())
+            clients[topic].exchange(news_fetch(topic))
         consumers = stack.enter_context(loads.crowd(doors[kind], 80, loads.fetch() * 20))
         for consumer in consumers:
             consumer.socket.setblocking(False)
         for topic, text in list(news.items()) * 10:
-            clients[topic].socket.sendall(news_fetch(topic))
+            clients[topic].write(news_fetch(topic))
             expect(is_served_among(consumers, clients[topic]), f"the {topic} fetch waits")
-            expect(text.encode() in clients[topic].response(), f"the {topic} record is missing")
+            expect(text.encode() in clients[topic].receive(), f"the {topic} record is missing")
 
 
 def test_fetches_pass_them_at_a_node(folder):

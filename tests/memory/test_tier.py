@@ -1,12 +1,11 @@
 """Tiered storage keeps to its shares while it copies and downloads more than the container has."""
 
-import contextlib
-import struct
-
+from tests.lib.batches import Record, batch
+from tests.lib.client import Client, fetch_fields
 from tests.lib.harness import expect, thorough
+from tests.lib.messages import request
 from tests.memory import loads
-from tests.memory.container import Connection, array, contained, string
-from tests.memory.test_batches import plain_batch
+from tests.memory.container import contained
 from tests.memory.test_stored import write_to
 
 PARTITIONS, BATCHES, VALUE_BYTES = 32, 10, 900_000
@@ -17,12 +16,12 @@ CACHED_BYTES_MAX = (256 << 20) // 40 + 2 * 2 * VALUE_BYTES
 def read_partition(cluster, partition):
     """Fetches each batch. Returns the largest size of the cache that it has seen."""
     cached = 0
-    with contextlib.closing(Connection(cluster[1].bootstrap)) as connection:
+    with Client(cluster[1].bootstrap) as connection:
         for offset in range(BATCHES):
-            wanted = array([struct.pack(">iqqi", partition, offset, -1, loads.MIB)])
-            body = struct.pack(">iiiib", -1, 500, 1, loads.MIB, 0) + array([string("t") + wanted])
+            asked = request("Fetch", 5,
+                            **fetch_fields("t", [(partition, offset)]) | {"max_wait_ms": 500})
             cluster.wait(f"offset {offset} of t-{partition} is read",
-                         lambda body=body: len(connection.call(loads.FETCH, 5, body)) > VALUE_BYTES)
+                         lambda asked=asked: len(connection.exchange(asked)) > VALUE_BYTES)
             cached = max(cached, cluster[1].metric("moldau_tier_cache_bytes"))
     return cached
 
@@ -36,9 +35,9 @@ def test_copies_and_downloads_of_many_partitions_at_once(folder):
     with contained(folder, settings) as cluster:
         cluster.create_topic("t", PARTITIONS)
         cluster.run("config", "set", "topic", "t", "retention.ms=-1")
-        batch = plain_batch([(b"k", bytes(VALUE_BYTES))])
+        records = batch(Record(bytes(VALUE_BYTES), b"k"))
         for partition in list(range(PARTITIONS)) * BATCHES:
-            write_to(cluster, "t", [partition], batch)
+            write_to(cluster, "t", [partition], records)
         cluster.run("config", "set", "topic", "t", "remote.storage.enable=true",
                     "local.retention.ms=1")
         cluster.run("tier", "sync")

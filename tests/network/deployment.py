@@ -1,12 +1,10 @@
 """The cluster of tests/cluster, with each node on a machine of its own and HAProxy in front."""
 
-import io
 import re
-import socket
-import struct
 
 from tests.lib.balancers import Process
 from tests.lib.harness import CLUSTER_ID, COMBINED, MOLDAU, Cluster, ClusterNode, CommandError
+from tests.lib.messages import Connection
 from tests.network.machines import CLIENTS, Network, run
 
 BROKER, CONTROLLER, FRONT, BEHIND_SIDECAR, HTTP = 9092, 9093, 9094, 9095, 9644
@@ -81,46 +79,22 @@ class NetworkNode(ClusterNode):
             *options)
 
     def view(self):
-        """This node's own Metadata response; a client library would choose the node itself."""
-        request = struct.pack(">hhihi?", 3, 4, 0, -1, -1, False)
+        """This node's own Metadata response; a client library would choose the node itself.
+
+        The broker ids, and {(topic, partition): (leader, replicas, ISR)}."""
         try:
-            with socket.create_connection((self.machine.address, BROKER), 2) as connection:
-                connection.sendall(len(request).to_bytes(4) + request)
-                with connection.makefile("rb") as stream:
-                    return parse_metadata(stream.read(int.from_bytes(stream.read(4))))
-        except (OSError, struct.error) as error:
+            with Connection(f"{self.machine.address}:{BROKER}", timeout=2) as connection:
+                found = connection.call("Metadata", 4, topics=None, allow_auto_topic_creation=False)
+        except OSError as error:
             raise CommandError(f"node {self.id} does not respond: {error}") from None
+        return sorted(each["node_id"] for each in found["brokers"]), {
+            (topic["name"], each["partition_index"]):
+                (each["leader_id"], sorted(each["replica_nodes"]), sorted(each["isr_nodes"]))
+            for topic in found["topics"] for each in topic["partitions"]}
 
     def metadata_log(self):
         return run(MOLDAU, "log", "dump", "--records",
                    *sorted(self.data.glob("__cluster_metadata-0/*.log")))
-
-
-def parse_metadata(response):
-    """The broker ids, and {(topic, partition): (leader, replicas, ISR)}, of version 4."""
-    stream = io.BytesIO(response)
-
-    def number(form=">i"):
-        return struct.unpack(form, stream.read(struct.calcsize(form)))[0]
-
-    def text():
-        return stream.read(max(0, number(">h"))).decode()
-
-    def ids():
-        return sorted(number() for _ in range(number()))
-
-    brokers, partitions = [], {}
-    _correlation, _throttle = number(), number()
-    for _ in range(number()):
-        broker, _host, _port, _rack = number(), text(), number(), text()
-        brokers.append(broker)
-    _cluster, _controller = text(), number()
-    for _ in range(number()):
-        _error, topic, _internal = number(">h"), text(), number("?")
-        for _ in range(number()):
-            _error, index = number(">h"), number()
-            partitions[topic, index] = number(), ids(), ids()
-    return sorted(brokers), partitions
 
 
 class Deployment(Cluster):

@@ -2,13 +2,11 @@
 No container engine takes part. Every host:9xxx and host:8081 becomes a free port on loopback.
 """
 
-import pathlib
 import re
 
+from tests import ROOT
 from tests.lib import ports
 from tests.lib.harness import Cluster, expect
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
 class Containers(Cluster):

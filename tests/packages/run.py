@@ -22,10 +22,10 @@ import subprocess
 import sys
 import tarfile
 
+from tests import ROOT
 from tests.lib import ports
+from tests.lib.outcomes import Checks
 import image
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 START_SECONDS_MAX = 60
 # What the package's scripts call, and what they read.
@@ -37,16 +37,6 @@ DEPENDENCIES = ["libc6", "passwd", "init-system-helpers"]
 SETTINGS = "etc/moldau/server.properties"
 # What the node asks for where the machine lets it; a container often does not.
 IO_URING = {"io_uring_setup", "io_uring_enter", "io_uring_register"}
-
-
-class Checks:
-    def __init__(self):
-        self.passed = self.failed = 0
-
-    def check(self, name, good, detail=""):
-        self.passed += bool(good)
-        self.failed += not good
-        print(f"{'ok  ' if good else 'FAIL'} {name}" + ("" if good else f": {detail}"), flush=True)
 
 
 def run(*command, **options):

@@ -6,8 +6,8 @@ import json
 import re
 import time
 
-from tests.cluster.share_wire import ask
 from tests.lib.harness import Cluster, expect, guards
+from tests.lib.messages import ask
 from tests.queues.accounts import ORDERED, Accounts
 from tests.queues.workers import (
     COMMANDS, SETTINGS, Worker, partitions_of, produce, set_group, wait_until_finished,

@@ -3,8 +3,8 @@
 import concurrent.futures
 import shutil
 
-from tests.cluster.share_wire import ask
 from tests.lib.harness import Cluster, expect, guards
+from tests.lib.messages import ask
 from tests.lib.regions import Region
 from tests.registry.registries import (
     call, expect_equal, expect_in, ok, register, registry_cluster, with_registry,

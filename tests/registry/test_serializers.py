@@ -5,10 +5,9 @@ import concurrent.futures
 import http.client
 import json
 import os
-import subprocess
 import threading
 
-from tests.lib.harness import ROOT, WAIT_SECONDS_MAX, expect, guards, thorough
+from tests.lib.harness import ROOT, expect, guards, thorough, output_of
 from tests.registry.registries import (
     call, client_python, consume, decoded, expect_equal, ok, put, register, registry_cluster,
     url_of,
@@ -17,13 +16,6 @@ from tests.registry.registries import (
 CLIENTS = ROOT / "tests/registry/clients"
 KEY = "a long key"
 BET = {"who": "Žofie", "stake": {"cents": 250}, "tags": {"sport": "ice hockey"}}
-
-
-def output_of(*command, **options):
-    done = subprocess.run(list(map(str, command)), capture_output=True, text=True, check=False,
-                          timeout=5 * WAIT_SECONDS_MAX, **options)
-    expect(done.returncode == 0, f"{command}: {done.stdout[-1000:]}{done.stderr[-3000:]}")
-    return done.stdout
 
 
 def kill_the_leader(cluster):

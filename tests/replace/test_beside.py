@@ -31,7 +31,7 @@ def expect_obstacles(cluster):
 
 
 def move(cluster, topic, *nodes):
-    connection = Connection(int(cluster[1].bootstrap.rpartition(":")[2]))
+    connection = Connection(cluster[1].bootstrap)
     response = connection.ask("AlterPartitionReassignments", 0, name=topic, partition_index=0,
                               replicas=[node.id for node in nodes])
     connection.close()

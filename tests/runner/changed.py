@@ -62,13 +62,12 @@ def changed_tests(path, commit):
 
 @functools.cache
 def words_of(path):
-    """The modules that a Python file imports, and the stems of the files that its strings name."""
+    """The files that a Python file may import, and the stems of the files that its strings name."""
     words = set()
     for node in ast.walk(ast.parse((ROOT / path).read_text())):
-        if isinstance(node, ast.alias):
-            words.add(node.name)
-        elif isinstance(node, ast.ImportFrom):
-            words.add(node.module.rpartition(".")[2])
+        if isinstance(node, ast.ImportFrom):
+            module = node.module.replace(".", "/")
+            words |= {f"{module}.py", *(f"{module}/{each.name}.py" for each in node.names)}
         elif isinstance(node, ast.Constant) and isinstance(node.value, str):
             words.add(stem(node.value))
     return words
@@ -76,6 +75,11 @@ def words_of(path):
 
 def stem(path):
     return os.path.splitext(os.path.basename(path))[0]
+
+
+def names_of(path):
+    """The words by which a file is used. The library is only imported."""
+    return {path} if path.startswith("tests/lib/") else {path, stem(path)}
 
 
 def files_of(job):
@@ -86,9 +90,9 @@ def files_of(job):
 
 @functools.cache
 def words_near(path):
-    """Those of the modules that a Python file imports from its own folder."""
-    near = (each for each in (ROOT / path).parent.glob("*.py") if each.stem in words_of(path))
-    return set().union(*(words_of(str(each.relative_to(ROOT))) for each in near))
+    """Those of the modules that a Python file uses from its own folder."""
+    beside = (str(each.relative_to(ROOT)) for each in (ROOT / path).parent.glob("*.py"))
+    return set().union(*(words_of(each) for each in beside if names_of(each) & words_of(path)))
 
 
 def users_of(path, jobs):
@@ -100,8 +104,8 @@ def users_of(path, jobs):
         if path in files or is_far:
             return (path in files,)
         programs = [each for each in files if each.endswith(".py")]
-        names_it = any(stem(path) in words_of(each) for each in programs)
-        return (False, names_it or any(stem(path) in words_near(each) for each in programs),
+        names_it = any(names_of(path) & words_of(each) for each in programs)
+        return (False, names_it or any(names_of(path) & words_near(each) for each in programs),
                 files[0].split("/")[1] == path.split("/")[1], names_it)
 
     near = {job: nearness(job) for job in jobs}

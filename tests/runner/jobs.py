@@ -3,12 +3,11 @@
 import dataclasses
 import enum
 import os
-import pathlib
 from collections.abc import Callable, Sequence
 
+from tests import ROOT
 from tidylib.claims import Test
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 LOGS = ROOT / "build" / "test-logs"
 
 

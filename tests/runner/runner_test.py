@@ -335,6 +335,8 @@ class Commands(unittest.TestCase):
         self.assertEqual(titles("tests/packages/admission.py"), {"kubernetes/admission"})
         self.assertIn("network/hung-disk", titles("tests/network/faults.py"))
         self.assertEqual(len(titles("tests/lib/harness.py")), changed.USERS_OF_A_FILE_MAX)
+        # tests/commands has a client.py too.
+        self.assertNotRegex(str(titles("tests/lib/client.py")), "commands/")
         self.assertFalse(titles("tests/README.md") | titles("tests/links/test_deleted.py"))
 
     def test_what_is_left_out_is_said_with_its_command(self):

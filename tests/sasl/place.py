@@ -2,10 +2,11 @@
 
 import subprocess
 
+from tests.lib.messages import ClosedError
 from tests.lib.node import MOLDAU, Node, ports
 from tests.lib.polling import wait_for
 from tests.sasl.provider import AUDIENCE, ISSUER, Authority, Provider, Signer
-from tests.sasl.raw import ClosedError, Connection, RefusedError
+from tests.sasl.raw import Connection, RefusedError
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule required"

@@ -4,101 +4,48 @@ import base64
 import hashlib
 import hmac
 import os
-import socket
-import struct
 
-METADATA, HANDSHAKE, API_VERSIONS, AUTHENTICATE = 3, 17, 18, 36
-CREATE_TOKEN, RENEW_TOKEN, EXPIRE_TOKEN, DESCRIBE_TOKENS = 38, 39, 40, 41
-
-
-class ClosedError(Exception):
-    pass
+from tests.lib import messages
 
 
 class RefusedError(Exception):
     pass
 
 
-def string(text):
-    return struct.pack(">h", len(text.encode())) + text.encode()
-
-
-def blob(data):
-    return struct.pack(">i", len(data)) + data
-
-
-class Reader:
-    def __init__(self, data):
-        self.data = data
-
-    def take(self, count):
-        taken, self.data = self.data[:count], self.data[count:]
-        return taken
-
-    def number(self, size):
-        return int.from_bytes(self.take(size), "big", signed=True)
-
-    def string(self):
-        return self.take(max(self.number(2), 0)).decode()
-
-    def blob(self):
-        return self.take(self.number(4))
-
-
-class Connection:
-    client_id = "raw"
-
-    def __init__(self, address):
-        host, port = address.split(":")
-        self.socket = socket.create_connection((host, int(port)), timeout=60)
-        self.input = self.socket.makefile("rb")
+class Connection(messages.Connection):
+    def __init__(self, address, client_id="raw"):
+        super().__init__(address, client_id=client_id)
+        self.open()
         self.lifetime = None
         self.sent = []  # the messages of the mechanism
         self.bare = False
 
-    def frame(self):
-        try:
-            size = self.input.read(4)
-        except ConnectionError:
-            size = b""
-        if len(size) < 4:
-            raise ClosedError
-        return self.input.read(int.from_bytes(size, "big"))
-
-    def call(self, key, version, body=b"", flexible=False):
-        header = struct.pack(">hhi", key, version, 7) + string(self.client_id) + b"\0" * flexible
-        try:
-            self.socket.sendall(blob(header + body))
-        except ConnectionError:
-            raise ClosedError from None
-        return Reader(self.frame()[4:])
-
     def is_served(self):
         try:
-            self.call(METADATA, 1, struct.pack(">i", 0))
-        except ClosedError:
+            self.call("Metadata", 1, topics=[])
+        except messages.ClosedError:
             return False
         return True
 
     def handshake(self, mechanism, version=1):
-        response = self.call(HANDSHAKE, version, string(mechanism))
-        error = response.number(2)
-        offered = [response.string() for _ in range(response.number(4))]
-        if error:
-            raise RefusedError(f"{error}: {offered}")
+        response = self.call("SaslHandshake", version, mechanism=mechanism)
+        if response["error_code"]:
+            raise RefusedError(f"{response['error_code']}: {response['mechanisms']}")
         self.bare = version == 0
 
-    def say(self, message):
+    def say(self, message, has_reply=True):
+        """Text for text, and bytes for bytes."""
         self.sent.append(message)
+        data = message.encode() if isinstance(message, str) else message
         if self.bare:
-            self.socket.sendall(blob(message.encode()))
-            return self.frame().decode()
-        response = self.call(AUTHENTICATE, 1, blob(message.encode()))
-        error, why, reply = response.number(2), response.string(), response.blob()
-        if error:
-            raise RefusedError(f"{error}: {why}")
-        self.lifetime = response.number(8)
-        return reply.decode()
+            self.write(messages.sized(data))
+            reply = self.read_frame() if has_reply else b""
+        else:
+            response = self.call("SaslAuthenticate", 1, auth_bytes=data)
+            if response["error_code"]:
+                raise RefusedError(f"{response['error_code']}: {response['error_message'] or ''}")
+            reply, self.lifetime = response["auth_bytes"], response["session_lifetime_ms"]
+        return reply.decode() if isinstance(message, str) else reply
 
     def plain(self, user, password, version=1):
         self.handshake("PLAIN", version)
@@ -132,33 +79,25 @@ class Connection:
 
     def create_token(self, renewer=None, lifetime=-1):
         """The error, the token's id and its HMAC."""
-        renewers = [string("User") + string(renewer)] if renewer else []
-        body = struct.pack(">i", len(renewers)) + b"".join(renewers) + struct.pack(">q", lifetime)
-        response = self.call(CREATE_TOKEN, 1, body)
-        error = response.number(2)
-        response.string(), response.string(), response.take(24)
-        return error, response.string(), response.blob()
+        renewers = [{"principal_type": "User", "principal_name": renewer}] if renewer else []
+        made = self.call("CreateDelegationToken", 1, renewers=renewers, max_lifetime_ms=lifetime)
+        return made["error_code"], made["token_id"], made["hmac"]
 
     def create_token_for(self, kind, owner):
-        """The error."""
-        names = b"".join(bytes([len(name) + 1]) + name.encode() for name in (kind, owner))
-        response = self.call(CREATE_TOKEN, 3, names + struct.pack(">bqb", 1, -1, 0), flexible=True)
-        response.take(1)
-        return response.number(2)
+        """The error, as of the next two."""
+        return self.call("CreateDelegationToken", 3, owner_principal_type=kind, renewers=[],
+                         owner_principal_name=owner, max_lifetime_ms=-1)["error_code"]
 
-    def change_token(self, key, mac, period):
-        return self.call(key, 1, blob(mac) + struct.pack(">q", period)).number(2)
+    def renew_token(self, mac, period):
+        return self.call("RenewDelegationToken", 1, hmac=mac, renew_period_ms=period)["error_code"]
+
+    def expire_token(self, mac, period):
+        return self.call("ExpireDelegationToken", 1, hmac=mac,
+                         expiry_time_period_ms=period)["error_code"]
 
     def tokens(self):
         """HMACs by id."""
-        response = self.call(DESCRIBE_TOKENS, 1, struct.pack(">i", -1))
-        if error := response.number(2):
-            raise RefusedError(str(error))
-        found = {}
-        for _ in range(response.number(4)):
-            response.string(), response.string(), response.take(24)
-            name = response.string()
-            found[name] = response.blob()
-            for _ in range(2 * response.number(4)):
-                response.string()
-        return found
+        response = self.call("DescribeDelegationToken", 1, owners=None)
+        if response["error_code"]:
+            raise RefusedError(str(response["error_code"]))
+        return {each["token_id"]: each["hmac"] for each in response["tokens"]}

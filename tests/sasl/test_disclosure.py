@@ -32,7 +32,7 @@ class Site:
             "inter.broker.listener.name=OPEN", f"{jaas_key('sasl')}={PLAIN} {users};",
             "moldau.residency.principals=User:abroad=us", "offsets.topic.num.partitions=1",
             f"moldau.registry.listener=127.0.0.1:{ports.free_ports(1)[0]}"])
-        self.admin = Connection(int(self.node.open.split(":")[1]))
+        self.admin = Connection(self.node.open)
         port = int(self.node.bootstrap.split(":")[1])
         self.users = {name: Connection(port, name, "secret") for name in USERS}
         self.run("acl", "allow", "*", "all", "topic:own*", "topic:dlq.*", "group:own*")

@@ -8,12 +8,13 @@ import json
 import os
 import re
 import ssl
-import struct
 import subprocess
 import threading
 import urllib.request
 
+from tests.lib.client import fetch_fields
 from tests.lib.harness import guards
+from tests.lib.messages import ClosedError
 from tests.lib.node import MOLDAU, ROOT, ports
 from tests.sasl import raw
 from tests.sasl.place import PLAIN, PLAIN_USERS, SCRAM, expect, format_node, moldau, refusal, until
@@ -22,7 +23,6 @@ from tests.sasl.raw import Connection
 PROVIDERS = ["config.providers=env",
              "config.providers.env.class=org.apache.kafka.common.config.provider."
              "EnvVarConfigProvider"]
-FETCH, DESCRIBE_QUORUM = 1, 55
 
 
 @contextlib.contextmanager
@@ -110,8 +110,8 @@ def controller_connection(node):
     connection = Connection(node.controller)
 
     def is_served():
-        with contextlib.suppress(raw.ClosedError):
-            return bool(connection.call(DESCRIBE_QUORUM, 0, b"\1\0", flexible=True))
+        with contextlib.suppress(ClosedError):
+            return bool(connection.call("DescribeQuorum", 0, topics=[]))
         return False
 
     connection.is_served = is_served
@@ -202,18 +202,16 @@ def test_a_deleted_user_is_out_at_every_door(place):
 def test_a_deleted_user_gets_nothing_from_requests_under_way(place):
     node = node_with_all_doors(place, "under-way")
     moldau("topic", "create", "t", "--partitions", "1", "-b", node.open)
-    fetch = (struct.pack(">iiiibi", -1, 50_000, 1, 1000, 0, 1) + raw.string("t")
-             + struct.pack(">iiqi", 1, 0, 0, 1000))
+    fetch = fetch_fields("t", [(0, 0)], 1000) | {"max_wait_ms": 50_000}
     as_node = controller_connection(node).scram("carol", "carol-secret")
-    as_node.call(FETCH, 4, fetch)
-    as_node.call(FETCH, 12, struct.pack(">iiiibii", -1, 0, 0, 100, 0, 0, -1) + b"\1\1\1\0",
-                 flexible=True)
+    as_node.call("Fetch", 4, **fetch)
+    as_node.call("Fetch", 12, **fetch | {"max_wait_ms": 0, "min_bytes": 0, "topics": []})
     polling = node.connect().scram("carol", "carol-secret")
-    polling.socket.sendall(raw.blob(struct.pack(">hhih", FETCH, 4, 7, -1) + fetch))
+    polling.send("Fetch", 4, **fetch)
     tokens = []
 
     def create_tokens(connection):
-        with contextlib.suppress(raw.ClosedError):
+        with contextlib.suppress(ClosedError):
             while True:
                 tokens.append(connection.create_token())
 
@@ -230,7 +228,7 @@ def test_a_deleted_user_gets_nothing_from_requests_under_way(place):
     expect(tokens and not any(
         lets_in(node.connect, token, base64.b64encode(mac).decode(), extension=",tokenauth=true")
         for error, token, mac in tokens[-16:] if not error), "a token outlives its user")
-    expect(refusal(polling.frame) == "closed", "a fetch brings later records")
+    expect(refusal(polling.receive) == "closed", "a fetch brings later records")
     expect(not as_node.is_served(), "a refused request has made it a node")
     node.stop()
 

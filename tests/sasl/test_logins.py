@@ -10,10 +10,12 @@ import urllib.error
 import urllib.request
 
 from tests.lib.harness import guards
-from tests.sasl import raw
+from tests.lib.messages import frame, sized
 from tests.sasl.place import PLAIN_USERS, expect, format_node, moldau, refusal, until
 from tests.sasl.provider import Signer, url64
 from tests.sasl.raw import Connection
+
+HANDSHAKE, API_VERSIONS = 17, 18
 
 
 def stop_without_secrets(node, *secrets):
@@ -81,23 +83,22 @@ def test_nothing_is_served_before_a_login(place):
     halfway.handshake("PLAIN")
     patient.plain("alice", "alice-secret")
     for address in (node.bootstrap, node.controller):
-        versions = Connection(address).call(raw.API_VERSIONS, 0)
-        versions.number(2)
-        apis = [struct.unpack(">hhh", versions.take(6)) for _ in range(versions.number(4))]
+        apis = [(each["api_key"], each["max_version"])
+                for each in Connection(address).call("ApiVersions", 0)["api_keys"]]
         expect(len(apis) > 30, f"{len(apis)} APIs")
         # The last one is the link between nodes.
-        for key, _, newest in [*apis, (32000, 0, 0)]:
-            if key not in (raw.API_VERSIONS, raw.HANDSHAKE):
-                told = refusal(Connection(address).call, key, newest, bytes(64), flexible=True)
-                expect(told == "closed", f"API {key}")
+        for key, newest in [*apis, (32000, 0)]:
+            if key not in (HANDSHAKE, API_VERSIONS):
+                zeros = sized(struct.pack(">hhi", key, newest, 7) + bytes(67))
+                expect(refusal(Connection(address).exchange, zeros) == "closed", f"API {key}")
     midway = node.connect()
     midway.handshake("PLAIN")
     expect(not midway.is_served(), "after the handshake alone")
-    large = node.connect()
-    expect(refusal(large.call, raw.API_VERSIONS, 0, bytes(70_000)) == "closed", "a large frame")
+    large = frame("ApiVersions", 0, bytes(70_000))
+    expect(refusal(node.connect().exchange, large) == "closed", "a large frame")
     for connection in (silent, halfway):
-        expect(refusal(connection.frame) == "closed", "the time for a login is over")
-    patient.call(raw.API_VERSIONS, 0, bytes(70_000))
+        expect(refusal(connection.receive) == "closed", "the time for a login is over")
+    patient.exchange(large)
     log, _ = stop_without_secrets(node)
     expect("the client does not use SASL" in log, "the log says what is wrong")
 
@@ -199,10 +200,10 @@ def test_delegation_tokens(place):
     expect(Connection(node.open).create_token()[0] == 64, "no token without a login")
     refusal(by_token, "wrong")
     refusal(node.connect().scram, name, password)
-    expect(bob.change_token(raw.RENEW_TOKEN, mac, 1000) == 63, "bob is no renewer")
-    expect(bob.change_token(raw.EXPIRE_TOKEN, mac, -1) == 63, "bob is no renewer")
-    expect(alice.change_token(raw.RENEW_TOKEN, bytes(64), 1000) == 62, "an unknown token")
-    expect(bob.change_token(raw.RENEW_TOKEN, alice.create_token("bob")[2], -1) == 0, "a renewer")
+    expect(bob.renew_token(mac, 1000) == 63, "bob is no renewer")
+    expect(bob.expire_token(mac, -1) == 63, "bob is no renewer")
+    expect(alice.renew_token(bytes(64), 1000) == 62, "an unknown token")
+    expect(bob.renew_token(alice.create_token("bob")[2], -1) == 0, "a renewer")
     brief = alice.create_token(lifetime=1)[1]
     until(lambda: brief not in alice.tokens(), "an expired token is removed")
     node.stop()
@@ -217,7 +218,7 @@ def test_delegation_tokens(place):
     expect(bob.create_token_for("User", "node") == 65, "no token for another without the right")
     expect(root.create_token_for("Group", "bob") == 67, "only users own tokens")
     expect(root.create_token_for("User", "bob") == 0 and len(bob.tokens()) == 2, "for another")
-    expect(alice.change_token(raw.EXPIRE_TOKEN, mac, -1) == 0, "the owner ends it")
+    expect(alice.expire_token(mac, -1) == 0, "the owner ends it")
     refusal(by_token)
     stop_without_secrets(node, password)
 

@@ -20,10 +20,11 @@ ACLS = ["authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuth
         "super.users=User:node;User:ANONYMOUS"]
 TOPIC, BROKER = 2, 4
 DENIED = {29, 31, 64, 65}
+KAFKA = {each.api: each for each in messages.kafka_requests().values()}
 NAMES = messages.Names(topic_name="kept")
 SETTING = {"resource_type": TOPIC, "resource_name": "kept", "name": "retention.ms", "value": "1"}
 # Every request that a broker forwards, and those that it commits in its own name.
-COMMITS = {api: {} for api, message in messages.REQUESTS.items()
+COMMITS = {api: {} for api, message in KAFKA.items()
            if message.forwardable and api not in ("AllocateProducerIds", "DescribeQuorum")} | {
     "AlterConfigs": SETTING, "IncrementalAlterConfigs": SETTING,
     "CreateDelegationToken": {"owner_principal_type": "User", "owner_principal_name": "other",
@@ -38,15 +39,13 @@ def jaas_key(listener):
 
 
 def ask(connection, api, version=None, **given):
-    talker = messages.Connection(None)
-    talker.stream = connection.socket.makefile("rwb")
     if version is None:
-        version = messages.REQUESTS[api].versions[1] if api in messages.REQUESTS else 0
-    return talker.ask(api, version, NAMES, **given)
+        version = KAFKA[api].versions[1] if api in KAFKA else 0
+    return connection.ask(api, version, NAMES, **given)
 
 
 def errors_in(response):
-    return {value for path, value in messages.leaves(response) if path.endswith("error_code")} - {0}
+    return set(messages.errors_in(response)) - {0}
 
 
 def at_controller(node):
@@ -106,7 +105,7 @@ def check_commits(leader, followers):
               "an expired token": lambda door: by_token(door, *token)}
     callers = {(who, door, api): log_in(Connection(getattr(leader, door)))
                for who, log_in in logins.items() for door in ("bootstrap", "controller")
-               for api in COMMITS if (api in messages.REQUESTS or door == "bootstrap")
+               for api in COMMITS if (api in KAFKA or door == "bootstrap")
                and not (who == "a revoked ACL" and api in NEED_NO_ACL)}
     revocations = [
         *(lambda bits=bits: ask(at_controller(leader), "AlterUserScramCredentials", name="gone",

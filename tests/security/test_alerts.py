@@ -9,21 +9,19 @@ import re
 import resource
 import select
 import socket
-import struct
 from functools import partial
 
 from tests.lib.authority import Authority, client_context, tls_settings
 from tests.lib.balancers import Edge
+from tests.lib.client import Client, fetch_fields, partitions_in
 from tests.lib.harness import ROOT, Cluster, expect
+from tests.lib.messages import frame
 from tests.lib.ports import free_ports
 from tests.security.alerts import MINUTES, RULES, expect_alerts, names_in, scrape
-from tests.security.raw import Connection, array, blob, text
-from tests.security.test_pools import (
-    LIMIT, SESSIONS, TAKEN_MAX, Site, compact, compact_array, messages,
-)
+from tests.security.test_pools import LIMIT, SESSIONS, TAKEN_MAX, Site
 
 PROBLEM = 'moldau_problems{kind="limit-reached"}'
-OFFSET_NOT_AVAILABLE = struct.pack(">h", 78)
+OFFSET_NOT_AVAILABLE = 78
 SMALL = {"moldau.memory.limit.bytes": 64 << 20}
 WIDE = 250  # partitions
 
@@ -31,10 +29,6 @@ WIDE = 250  # partitions
 def level(page, limit, part):
     return sum(value for series, value in page.items()
                if series.startswith(f'moldau_limit_{part}{{limit="{limit}"'))
-
-
-def send(connection, key, version, body):
-    connection.socket.sendall(blob(struct.pack(">hhih", key, version, 1, 0) + body))
 
 
 class Watched(Site):
@@ -74,18 +68,18 @@ class Watched(Site):
 
     def take_tls(self, _):
         with contextlib.suppress(OSError):
-            one = self.enter_context(Connection(f"127.0.0.1:{self.secure}"))
+            one = self.enter_context(Client(f"127.0.0.1:{self.secure}"))
             one.socket = self.tls.wrap_socket(one.socket, server_hostname="127.0.0.1")
-            send(one, 18, 0, b"")
+            one.send("ApiVersions", 0)
             return one.socket.recv(1)
         return False
 
     def take_anonymous(self, _):
         """Without a descriptor, the server leaves a connection in the kernel's queue."""
-        one = self.enter_context(Connection(self.server.bootstrap))
+        one = self.enter_context(Client(self.server.bootstrap))
         one.socket.settimeout(1)
         with contextlib.suppress(ConnectionError):
-            send(one, 18, 0, b"")
+            one.send("ApiVersions", 0)
             while "cannot accept" not in self.server.log.read_text():
                 with contextlib.suppress(TimeoutError):
                     return one.socket.recv(1)
@@ -100,53 +94,46 @@ class Watched(Site):
         return count() > before
 
     def take_acl(self, _):
-        acl = b"\2" + text(self.name()) + b"\3" + text("User:ann") + text("*") + b"\3\3"
-        return self.of("node").ask(30, 1, array([acl]))[8:10] == b"\0\0"
+        return not self.of("node").create_acls([self.name()], "User:ann")
 
     def take_open_transaction(self, user):
-        one, name = self.of(user), text(self.name())
-        one.ask(10, 1, name + b"\1")
-        producer = one.ask(22, 0, name + struct.pack(">i", 900_000))
-        topics = array([text("t") + array([bytes(4)])])
-        return (producer[4:6] == b"\0\0"
-                and one.ask(24, 0, name + producer[6:16] + topics)[-2:] == b"\0\0")
+        one, name = self.of(user), self.name()
+        one.find_coordinator(name, is_transaction=True)
+        return not one.begin_transaction(name, "t")
 
     def take_member(self, user):
-        one, group = self.of(user), text(self.name())
-        one.ask(10, 0, group)
-        join = group + struct.pack(">i", 900_000) + text("") + text("other")
-        return one.ask(11, 0, join + array([text("p") + blob(bytes(5000))]))[:2] == b"\0\0"
+        one, group = self.of(user), self.name()
+        one.find_coordinator(group)
+        return not one.error("JoinGroup", 0, group_id=group, session_timeout_ms=900_000,
+                             member_id="", protocol_type="other", name="p", metadata=bytes(5000))
 
     def take_share_partitions(self, user):
         """A further group's fetch waits for records of all partitions."""
-        group = self.name()
-        with contextlib.closing(messages.Connection(self.port)) as member:
-            self.of(user).ask(10, 0, text(group))
-            self.cluster.wait("the group has its partitions", lambda: (member.ask(
-                "ShareGroupHeartbeat", 1, group_id=group, member_id="m", member_epoch=0,
+        member = {"group_id": self.name(), "member_id": "m"}
+        with Client(self.port) as joining:
+            self.of(user).find_coordinator(member["group_id"])
+            self.cluster.wait("the group has its partitions", lambda: (joining.call(
+                "ShareGroupHeartbeat", 1, **member, member_epoch=0,
                 subscribed_topic_names=["t"])["assignment"] or {}).get("topic_partitions"))
-
-        def fetch(epoch, wait_ms):
-            partitions = compact_array([struct.pack(">ibb", n, 1, 0) for n in range(WIDE)])
-            return (b"\0" + compact(group.encode()) + compact(b"m")
-                    + struct.pack(">6i", epoch, wait_ms, 1, 1000, 1, 1)
-                    + compact_array([self.topic_id + partitions + b"\0"]) + b"\1\0")
-
-        one = self.enter_context(Connection(self.node.users, login=(user, user)))
-        response = one.ask(78, 1, fetch(0, 0))
-        send(one, 78, 1, fetch(1, 600_000))
-        refusal = re.search(rb"(?s)(..)[\x80-\xff]?.This broker has loaded", response)
-        expect(not refusal or refusal[1] == OFFSET_NOT_AVAILABLE, "a client may not retry")
-        return not refusal
+        fetch = member | {
+            "min_bytes": 1, "max_bytes": 1000, "max_records": 1, "batch_size": 1,
+            "topic_id": self.topic_id, "partitions": [{"partition_index": n} for n in range(WIDE)],
+            "acknowledgement_batches": [], "forgotten_topics_data": []}
+        one = self.connect(user)
+        response = one.call("ShareFetch", 1, **fetch, max_wait_ms=0)
+        one.send("ShareFetch", 1, **fetch, max_wait_ms=600_000, share_session_epoch=1)
+        refusals = {each["error_code"] for each in [response, *partitions_in(response)]
+                    if "This broker has loaded" in (each["error_message"] or "")}
+        expect(refusals <= {OFFSET_NOT_AVAILABLE}, "a client may not retry")
+        return not refusals
 
     def fetch_unread(self, offset):
-        topics = array([text("t") + array([struct.pack(">iqi", 0, offset, 1 << 20)])])
-        one = self.enter_context(Connection(self.node.bootstrap))
-        send(one, 1, 4, struct.pack(">iiiib", -1, 600_000, 1, 1 << 20, 0) + topics)
+        self.enter_context(Client(self.node.bootstrap)).send(
+            "Fetch", 4, **fetch_fields("t", [(0, offset)]) | {"max_wait_ms": 600_000})
 
     def send_unfinished(self):
-        one = self.enter_context(Connection(self.node.bootstrap))
-        one.socket.sendall(struct.pack(">ihhih", 500_000, 0, 3, 1, 0) + bytes(450_000))
+        whole = frame("Produce", 3, bytes(500_000))
+        self.enter_context(Client(self.node.bootstrap)).write(whole[:450_000])
 
 
 def pool(limit, settings, take, prepare=Site.prepare):
@@ -273,14 +260,14 @@ def test_no_rule_fires_in_a_healthy_cluster(folder):
                         "transaction.state.log.replication.factor": 2}
     cluster = Cluster(folder, ["broker,controller", "broker"], settings)
     cluster[2].settings["moldau.partitions.max"] = 1  # Only the controller's value counts.
-    with cluster, Connection(cluster[1].bootstrap) as first:
+    with cluster, Client(cluster[1].bootstrap) as first:
         cluster.create_topic("t")
         cluster.run("produce", "t", text="1\n2\n")
         cluster.run("group", "reset", "g", "--to", "0", "--topic", "t", "--execute")
-        cluster.wait("a coordinator", lambda: first.ask(10, 1, text("x") + b"\1")[4:6] == b"\0\0")
-        with Connection(cluster.leader("__transaction_state").bootstrap) as job:
+        cluster.wait("a coordinator", lambda: not first.find_coordinator("x", is_transaction=True))
+        with Client(cluster.leader("__transaction_state").bootstrap) as job:
             def begins(name):
-                return job.ask(22, 0, text(name) + struct.pack(">i", 60_000))[4:6] == b"\0\0"
+                return not job.init_producer(name)["error_code"]
 
             cluster.wait("the coordinator serves", partial(begins, "x"))
             expect(all(begins(f"sink-{n}") for n in range(300)), "an id is refused")

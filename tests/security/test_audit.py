@@ -2,13 +2,12 @@
 
 import json
 import re
-import struct
 import urllib.request
 
+from tests.lib.client import Client
 from tests.lib.harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect
 from tests.lib.ports import free_ports
 from tests.lib.regions import Region, merge_all, wait_until_merged
-from tests.security.raw import Connection, array, blob, text
 
 TOPIC = "__moldau_audit"
 AUDITED = {"moldau.audit.enable": "true"}
@@ -76,12 +75,18 @@ def wait_for_entry(cluster, detail, **fields):
 def names_of_apis(node):
     keys = set()
     for address in (node.bootstrap, node.controller):
-        with Connection(address) as connection:
-            keys |= connection.served_apis()
+        with Client(address) as connection:
+            # Moldau's own are listed only to software of that name.
+            listed = connection.call("ApiVersions", 3, client_software_name="moldau")
+            keys |= {each["api_key"] for each in listed["api_keys"]}
     heads = (re.search(r"^request (\w+) key (\d+)", path.read_text(), re.M)
              for path in (ROOT / "schema").glob("*/*_request.schema"))
     names = {int(head[2]): head[1] for head in heads if head}
     return {names[key] for key in keys}
+
+
+def abort_transaction(raw, topics):
+    raw.call("WriteTxnMarkers", 1, producer_id=7, topics=[{"name": name} for name in topics])
 
 
 def change_topics(cluster):
@@ -90,15 +95,15 @@ def change_topics(cluster):
     yield "CreateTopics", "created topic a with 1 partition"
     cluster.run("config", "set", "topic", "a", "retention.ms=9000000")
     yield "IncrementalAlterConfigs", "topic a: retention.ms=9000000"
-    with Connection(cluster[1].bootstrap) as raw:
+    with Client(cluster[1].bootstrap) as raw:
         raw.alter_configs(2, "a", {"flush.ms": "5"})
         yield "AlterConfigs", "topic a: flush.ms=5, retention.ms removed"
         cluster.run("produce", "a", text="1\n2\n")
-        raw.abort_transaction(["a"])
+        abort_transaction(raw, ["a"])
         yield "WriteTxnMarkers", "abort the transaction of producer 7 in topic a"
         here = next(path for path in cluster[1].folders if (path / "a-0").exists())
         (other,) = set(cluster[1].folders) - {here}
-        raw.ask(34, 1, array([text(str(other)) + array([text("a") + array([bytes(4)])])]))
+        raw.call("AlterReplicaLogDirs", 1, path=str(other), name="a")
         yield "AlterReplicaLogDirs", f"began to move a-0 to {other}"
         cluster.wait("it has moved", (other / "a-0").exists)
     cluster.run("topic", "trim", "a", "--partition", 0, "--before", 1, "--execute")
@@ -122,16 +127,16 @@ def change_groups(cluster):
     yield "OffsetDelete", "deleted what group g had committed for 1 partition of a"
     cluster.run("group", "delete", "h")
     yield "DeleteGroups", "deleted group h"
-    with Connection(cluster[1].bootstrap) as raw:
-        join = (text("j") + struct.pack(">ii", 60_000, 60_000) + text("") + text("pod-1")
-                + text("any") + array([text("p") + blob(b"")]))
-        cluster.wait("it has joined", lambda: raw.ask(11, 5, join)[4:6] == b"\0\0")
-        raw.ask(13, 3, text("j") + array([text("") + text("pod-1")]))
+    with Client(cluster[1].bootstrap) as raw:
+        member = {"group_id": "j", "member_id": "", "group_instance_id": "pod-1"}
+        cluster.wait("it has joined", lambda: not raw.error(
+            "JoinGroup", 5, **member, session_timeout_ms=60_000, rebalance_timeout_ms=60_000))
+        raw.call("LeaveGroup", 3, **member)
         yield "LeaveGroup", "removed member pod-1 from group j"
-        offsets = b"\0\2q\2\2a\2" + struct.pack(">iq", 0, 1) + b"\0\0\0"
-        cluster.wait("they are set", lambda: raw.ask(91, 0, offsets)[5:7] == b"\0\0")
+        cluster.wait("they are set", lambda: not raw.error(
+            "AlterShareGroupOffsets", 0, group_id="q", topic_name="a", start_offset=1))
         yield "AlterShareGroupOffsets", "set the offsets of share group q: a-0=1"
-        raw.ask(92, 0, b"\0\2q\2\2a\0\0")
+        raw.call("DeleteShareGroupOffsets", 0, group_id="q", topic_name="a")
         yield "DeleteShareGroupOffsets", "deleted the offsets of share group q in topic a"
 
 
@@ -144,12 +149,12 @@ def change_access(cluster):
     yield "AlterUserScramCredentials", "password of user bob"
     cluster.run("quota", "set", "--user", "bob", "produce=10MB")
     yield "AlterClientQuotas", "changed the quotas of user bob"
-    with Connection(cluster.users, login=("ann", "of-ann")) as raw:
+    with Client(cluster.users, "ann", "of-ann") as raw:
         token, hmac = raw.create_token()
         yield "CreateDelegationToken", f"created the delegation token {token} of User:ann"
-        raw.ask(39, 1, blob(hmac) + struct.pack(">q", 3_600_000))
+        raw.call("RenewDelegationToken", 1, hmac=hmac, renew_period_ms=3_600_000)
         yield "RenewDelegationToken", f"changed the expiry of the delegation token {token}"
-        raw.ask(40, 1, blob(hmac) + struct.pack(">q", -1))
+        raw.call("ExpireDelegationToken", 1, hmac=hmac, expiry_time_period_ms=-1)
         yield "ExpireDelegationToken", f"removed the delegation token {token}"
 
 
@@ -169,21 +174,20 @@ def change_nodes(cluster):
     yield "AddRaftVoter", "added voter 2"
     cluster.run("quorum", "remove", 2)
     yield "RemoveRaftVoter", "removed voter 2"
-    with Connection(cluster[1].bootstrap) as raw:
+    with Client(cluster[1].bootstrap) as raw:
         def reassign(*brokers):
-            replicas = bytes([len(brokers) + 1]) + struct.pack(f">{len(brokers)}i", *brokers)
-            raw.ask(45, 0, b"\0\0\0\xea\x60\2\2a\2\0\0\0\0" + replicas + b"\0\0\0")
+            raw.call("AlterPartitionReassignments", 0, name="a", replicas=brokers)
             cluster.wait("it has moved", lambda: all(
                 sorted(cluster.partitions("a")[0][part]) == sorted(brokers)
                 for part in ("replicas", "isr")))
 
         reassign(2, 1)
         yield "AlterPartitionReassignments", "reassigned a-0 to brokers 2,1"
-        raw.ask(43, 0, array([text("a") + array([bytes(4)])]) + struct.pack(">i", 60_000))
+        raw.call("ElectLeaders", 0, topic="a")
         yield "ElectLeaders", "had a preferred election of the leader of a-0"
         reassign(1)
         second.stop()
-        raw.ask(64, 0, b"\0" + struct.pack(">i", 2) + b"\0")
+        raw.call("UnregisterBroker", 0, broker_id=2)
         yield "UnregisterBroker", "unregistered broker 2"
     cluster.run("quorum", "unregister", 2)
     yield "UnregisterController", "unregistered controller 2"
@@ -273,7 +277,7 @@ def test_every_api_is_accounted_for(folder):
 
 def test_entries_name_every_resource_and_a_steady_consumer_leaves_one(folder):
     with (Cluster(folder, 1, AUDITED | {"moldau.audit.rate": 1}) as cluster,
-          Connection(cluster[1].bootstrap) as raw):
+          Client(cluster[1].bootstrap) as raw):
         names = [f"topic-{number}" for number in range(1000)]
         raw.create_topics(names)
         # Two such names are more than one entry holds.
@@ -282,7 +286,7 @@ def test_entries_name_every_resource_and_a_steady_consumer_leaves_one(folder):
                     "consume=1MB", "request=9")
         cluster.run("group", "reset", "g", "-t", "topic-0", "--to", "end", "--execute")
         for offset in range(20):
-            cluster.wait("it has committed", lambda at=offset: raw.commit("g", "topic-0", at))
+            cluster.wait("it has committed", lambda at=offset: not raw.commit("g", "topic-0", at))
         cluster.run("topic", "create", "last")
         wait_for_entry(cluster, "created topic last")
         entries = trail(cluster)
@@ -291,7 +295,7 @@ def test_entries_name_every_resource_and_a_steady_consumer_leaves_one(folder):
         expect(not missing, f"no entry names {missing[:5]}")
         expect(user in details and client in details, "a long name is cut")
         commits = [entry["client"] for entry in entries if entry["event"] == "offsets-set"]
-        expect(commits == ["moldau-cli", "raw"], commits)
+        expect(commits == ["moldau-cli", raw.client_id], commits)
 
 
 def test_a_merge_leaves_its_start_and_not_its_checkpoints(folder):
@@ -325,14 +329,14 @@ def test_no_setting_stops_the_trail(folder):
                 for each in cluster.query("config", "describe", "topic", TOPIC, "--all")]
         keys += ["moldau.schema.key", "moldau.schema.value"]  # listed only when they are set
         refused = set()
-        with Connection(cluster[1].bootstrap) as raw:
+        with Client(cluster[1].bootstrap) as raw:
             # Of the values that a key takes, the last one stays.
             for key in keys:
                 for value in ("true", "compact", "zstd", "LogAppendTime", "mirror", "2147483647",
                               "full", "1048576", "4", "1", "0"):
-                    change = array([text(key) + b"\0" + text(value)])
-                    response = raw.ask(44, 0, array([b"\2" + text(TOPIC) + change]) + b"\0")
-                    if b"could stop or erase the audit trail" in response:
+                    response = raw.call("IncrementalAlterConfigs", 0, resource_type=2,
+                                        resource_name=TOPIC, name=key, value=value)
+                    if "could stop or erase the audit trail" in str(response):
                         refused.add(key)
         expect({"cleanup.policy", "max.message.bytes", "retention.ms", "retention.bytes",
                 "message.timestamp.before.max.ms", "moldau.schema.value"} <= refused, refused)
@@ -365,9 +369,9 @@ def test_an_overflow_leaves_a_counted_gap(folder):
         cluster.format()
         cluster.start()
         sent = 0
-        with Connection(cluster[1].bootstrap) as raw:
+        with Client(cluster[1].bootstrap) as raw:
             while cluster[1].metric('moldau_audit_dropped_total{kind="change"}') < 100:
-                raw.abort_transaction(["t" * 30_000] * 50)
+                abort_transaction(raw, ["t" * 30_000] * 50)
                 sent += 50
                 cluster.wait("the file has them", lambda n=sent: accounted(file.read_text()) == n)
         second = cluster.add_node("broker")
@@ -405,7 +409,7 @@ def test_a_change_that_outlasts_its_timeout_leaves_an_entry(folder):
         leader = cluster.active_controller()
         (follower,) = set(cluster) - {leader}
         follower.pause()
-        with Connection(leader.controller) as raw:
+        with Client(leader.controller) as raw:
             raw.create_topics(["late"], timeout_ms=300)
         follower.resume()
         wait_for_entry(cluster, "topic late with 1 partition (its commit was not confirmed)")

@@ -2,19 +2,17 @@
 
 import contextlib
 import json
-import pathlib
 import re
 import socket
 import ssl
 
+from tests import ROOT
 from tests.lib import ports
 from tests.lib.authority import (
     Authority, TlsCluster, ask_versions, certify, client_context, endpoint, joined, tls_settings,
 )
 from tests.lib.balancers import Edge, add_listener
 from tests.lib.harness import WAIT_SECONDS_MAX, expect, guards
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 RULES = "RULE:^CN=([a-z]+)$/$1/"
 # The files that take a TLS handshake, and the doors of this test that stand for each.

@@ -7,19 +7,17 @@ import base64
 import contextlib
 import itertools
 import json
-import pathlib
 import resource
 import socket
-import struct
 from functools import partial
 
-from tests.lib import messages
 from tests.lib.authority import Authority, client_context, tls_settings
-from tests.lib.batches import crc32c
+from tests.lib.batches import batch
+from tests.lib.client import Client, fetch_fields
 from tests.lib.harness import WAIT_SECONDS_MAX, Cluster, expect, guards
+from tests.lib.messages import ask
 from tests.lib.ports import free_ports
 from tests.memory.container import LIMIT
-from tests.security.raw import Connection, array, blob, text
 
 USERS = ("node", "hog", "ann", "nobody")
 JAAS = ("org.apache.kafka.common.security.plain.PlainLoginModule required "
@@ -37,16 +35,6 @@ SECURED = {
     "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1}
 LIKE_A_FOLLOWER = "broker-9-fetcher-0"
 TAKEN_MAX = 6000
-
-
-def compact(data):
-    size = len(data) + 1
-    groups = [size >> shift & 127 for shift in range(0, size.bit_length(), 7)]
-    return bytes([group | 128 for group in groups[:-1]] + groups[-1:]) + data
-
-
-def compact_array(items):
-    return compact(bytes(len(items)))[:-len(items) or None] + b"".join(items)
 
 
 class Site(contextlib.ExitStack):
@@ -74,14 +62,21 @@ class Site(contextlib.ExitStack):
                              "transactional-id:*")
             self.cluster.run("acl", "allow", user, "describe-configs", "cluster")
         self.cluster.create_topic("t", 1, *topic_options)
-        with contextlib.closing(messages.Connection(int(self.node.bootstrap.split(":")[1]))) as c:
-            found = c.ask("Metadata", 12, topics=[{"name": "t", "topic_id": bytes(16)}])
+        found = ask(self.node, "Metadata", 12, topics=[{"name": "t", "topic_id": bytes(16)}])
         self.topic_id = found["topics"][0]["topic_id"]
+
+    def connect(self, user, door="users"):
+        return self.enter_context(Client(getattr(self.node, door), user, user))
+
+    def place(self, replicas):
+        """Creates topics of one partition on these brokers."""
+        self.of("node").call(
+            "CreateTopics", 2, num_partitions=-1, replication_factor=-1, configs=[],
+            topics=[{"name": name, "broker_ids": ids} for name, ids in replicas.items()])
 
     def of(self, user, door="users"):
         if (user, door) not in self.kept:
-            self.kept[user, door] = self.enter_context(
-                Connection(getattr(self.node, door), login=(user, user)))
+            self.kept[user, door] = self.connect(user, door)
         return self.kept[user, door]
 
     def name(self):
@@ -89,62 +84,53 @@ class Site(contextlib.ExitStack):
 
     def take_connection(self, user, door="users"):
         with contextlib.suppress(OSError):
-            one = self.enter_context(Connection(getattr(self.node, door), LIKE_A_FOLLOWER))
-            one.ask(17, 1, text("PLAIN"))
-            return one.ask(36, 0, blob(f"\0{user}\0{user}".encode()))[:2] == b"\0\0"
+            one = self.enter_context(Client(getattr(self.node, door), client_id=LIKE_A_FOLLOWER))
+            return not one.log_in(user, user)
         return False
 
     def take_without_login(self, user):
         if user != "hog":
             return self.take_connection(user)
-        self.enter_context(Connection(self.node.users))
+        self.enter_context(Client(self.node.users))
         return next(self.numbers) <= 300
 
     def take_fetch_session(self, user):
-        topics = array([text("t") + array([struct.pack(">iqqi", 0, 0, 0, 1)])])
-        head = struct.pack(">iiiibii", -1, 0, 0, 1, 0, 0, 0)
-        return self.of(user).ask(1, 7, head + topics + array([]))[6:10] != bytes(4)
+        fields = fetch_fields("t", [(0, 0)], 1) | {"min_bytes": 0, "session_epoch": 0}
+        return self.of(user).call("Fetch", 7, **fields)["session_id"] != 0
 
     def share_fetch(self, connection, partitions, epoch=0, member=None):
         """The error of the whole."""
-        head = compact(b"g") + compact((member or self.name()).encode())
-        topics = compact_array([self.topic_id + compact_array(partitions) + b"\0"])
-        body = b"\0" + head + struct.pack(">6i", epoch, 0, 0, 0, 0, 0) + topics + b"\1\0"
-        return struct.unpack(">h", connection.ask(78, 1, body)[5:7])[0]
+        return connection.call(
+            "ShareFetch", 1, group_id="g", member_id=member or self.name(), max_wait_ms=0,
+            share_session_epoch=epoch, max_bytes=0, topic_id=self.topic_id, partitions=partitions,
+            acknowledgement_batches=[], forgotten_topics_data=[])["error_code"]
 
     def take_share_session(self, user, door="users", partitions=1):
-        one = self.enter_context(Connection(getattr(self.node, door), login=(user, user)))
-        named = [struct.pack(">ibb", n, 1, 0) for n in range(partitions)]
-        return self.share_fetch(one, named) == 0
+        named = [{"partition_index": each} for each in range(partitions)]
+        return self.share_fetch(self.connect(user, door), named) == 0
 
     def take_group(self, user):
-        self.of(user).ask(10, 0, text("g"))
-        return self.of(user).commit("g", "t", 0) and self.of(user).commit(self.name(), "t", 0)
+        self.of(user).find_coordinator("g")
+        return not (self.of(user).commit("g", "t", 0) or self.of(user).commit(self.name(), "t", 0))
 
     def take_transaction(self, user):
-        self.of(user).ask(10, 1, text("x") + b"\1")
-        name = text(self.name())
-        started = self.of(user).ask(22, 0, name + struct.pack(">i", 900_000))
-        added = name + started[6:16] + array([text("t") + array([bytes(4)])])
-        return started[4:6] == b"\0\0" and self.of(user).ask(24, 0, added)[-2:] == b"\0\0"
+        self.of(user).find_coordinator("x", is_transaction=True)
+        return not self.of(user).begin_transaction(self.name(), "t")
 
     def take_producer(self, user, topic="t", acks=1):
-        rest = struct.pack(">hiqqqhii", 0, 0, -1, -1, next(self.numbers), 0, 0, 1)
-        rest += b"\14\0\0\0\1\1\0"
-        batch = bytes(8) + blob(struct.pack(">ibI", 0, 2, crc32c(rest)) + rest)
-        topics = array([text(topic) + array([bytes(4) + blob(batch)])])
-        response = self.of(user).ask(0, 3, struct.pack(">hhi", -1, acks, 60_000) + topics)
-        return response[15:17] == b"\0\0"
+        records = batch(None, producer=(next(self.numbers), 0, 0), timestamp=-1)
+        return not self.of(user).produce(topic, records, acks=acks)
 
     def take_topic(self, user):
-        return self.of(user).create_topics([self.name()])[16:18] == b"\0\0"
+        return not self.of(user).create_topics([self.name()])
 
     def take_tier_job(self, user):
         """A fork that waits for an offset. The response waits too, unless it is a refusal."""
         job = next(self.numbers).to_bytes(16, "big")
-        fork = self.topic_id + compact(b"copy") + job + struct.pack(">bqbqb", 2, 0, 2, 1000, 0)
-        body = struct.pack(">bi16sb?qb?bi?b", 0, -1, job, 5, 0, 600_000, 1, 0, 1, -1, 0, 1)
-        return self.of(user).ask(32120, 0, body + fork + b"\0")[5:7] == b"\0\0"
+        fork = {"source_id": self.topic_id, "name": "copy", "secret": job, "starts": [0],
+                "ends": [1000]}
+        return not self.of(user).error("ManageTier", 0, job=job, command=5, timeout_ms=600_000,
+                                       fork=fork, **{"from": ""})
 
     def send_http(self, user, path, source="127.0.0.1"):
         login = base64.b64encode(f"{user}:{user}".encode()).decode()
@@ -164,9 +150,9 @@ class Site(contextlib.ExitStack):
     def take_stream(self, user):
         """Node 2 passes the request on to node 1, whose settings it asks for."""
         with contextlib.suppress(OSError):
-            one = self.enter_context(Connection(self.cluster[2].routed, login=(user, user)))
-            resources = array([b"\4" + text("1") + array([text("node.id")])])
-            return one.ask(32, 1, resources + b"\0")[8:10] == b"\0\0"
+            one = self.enter_context(Client(self.cluster[2].routed, user, user))
+            return not one.error("DescribeConfigs", 1, resource_type=4, resource_name="1",
+                                 configuration_keys=["node.id"], include_synonyms=False)
         return False
 
 
@@ -201,11 +187,6 @@ POOLS = {
 }
 
 
-def peak_mb(node):
-    status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
-    return int(status.split("VmHWM:")[1].split()[0]) >> 10
-
-
 def fill(site, take):
     site.cluster.wait("the first is given", lambda: take(site, "hog"))
     return next((count for count in range(1, TAKEN_MAX) if not take(site, "hog")), TAKEN_MAX)
@@ -231,7 +212,8 @@ def test_no_user_gets_all_of_a_pool(folder):
 def hang_up(connection):
     """Returns when the node has closed its side."""
     connection.socket.shutdown(socket.SHUT_WR)
-    connection.stream.read()
+    while connection.read(1):
+        pass
 
 
 @guards("access")
@@ -240,7 +222,7 @@ def test_a_slow_leak_is_not_charged_to_another_user(folder):
         for _ in range(300):
             with contextlib.ExitStack() as hers:
                 for _ in range(2):
-                    one = hers.enter_context(Connection(site.node.routed, login=("ann", "ann")))
+                    one = hers.enter_context(Client(site.node.routed, "ann", "ann"))
                     hers.callback(hang_up, one)
                 leaked = site.take_connection("hog", "routed")
         expect(not leaked, "hog has no limit")
@@ -253,7 +235,7 @@ def test_silent_connections_do_not_fill_the_reserve(folder):
         with Site(folder / limit, {limit: 64, "moldau.cores": 2}) as site, site.cluster:
             fill(site, partial(Site.take_connection, door="routed"))
             for door in [site.node.controller] * 100 + [site.node.routed] * 60:
-                site.enter_context(Connection(door))
+                site.enter_context(Client(door))
             site.cluster.wait("ann logs in", partial(site.take_connection, "ann", "routed"))
 
 
@@ -276,7 +258,7 @@ def test_users_of_the_inter_broker_listener_leave_connections_to_others(folder):
         expect(taken <= 60, f"hog has {taken} connections")
         expect(site.take_connection("ann", "routed"), "ann is refused")
         for _ in range(100):
-            site.enter_context(Connection(site.node.users, login=("node", "node")))
+            site.connect("node")
 
 
 @guards("access")
@@ -284,9 +266,7 @@ def test_producers_of_other_leaders_leave_room(folder):
     with Site(folder, {}, TWO) as site:
         site.cluster[2].settings["moldau.producer.state.bytes"] = 1 << 20
         site.prepare()
-        topics = [text(name) + struct.pack(">ih6i", -1, -1, 1, 0, 2, leader, 3 - leader, 0)
-                  for name, leader in (("a", 1), ("b", 2))]
-        site.of("node").ask(19, 2, array(topics) + struct.pack(">i?", 60_000, False))
+        site.place({"a": [1, 2], "b": [2, 1]})
         expect(fill(site, partial(Site.take_producer, topic="a")) == TAKEN_MAX, "hog is refused")
         site.cluster.wait("broker 2 has them", lambda: site.take_producer("hog", "a", acks=-1))
         site.node = site.cluster[2]
@@ -295,10 +275,9 @@ def test_producers_of_other_leaders_leave_room(folder):
 
 def joins_share_group(site, user, number):
     """Whether it is in, and whether it has partitions. The long id is in the state of each."""
-    port = int(site.node.users.split(":")[1])
-    with contextlib.closing(messages.Connection(port, user, user)) as one:
-        response = one.ask("ShareGroupHeartbeat", 1, group_id=f"{user}{number:02000}",
-                           member_id="m", member_epoch=0, subscribed_topic_names=[user])
+    with Client(site.node.users, user, user) as one:
+        response = one.call("ShareGroupHeartbeat", 1, group_id=f"{user}{number:02000}",
+                            member_id="m", member_epoch=0, subscribed_topic_names=[user])
     return response["error_code"] == 0, bool((response["assignment"] or {}).get("topic_partitions"))
 
 
@@ -311,9 +290,7 @@ def fill_share_state(site, keeper):
         join_all()
         return "is refused: the groups" in keeper.log.read_text()
 
-    topics = [text(name) + struct.pack(">ih5i", -1, -1, 1, 0, 1, leader, 0)
-              for name, leader in (("__consumer_offsets", 1), ("__share_group_state", keeper.id))]
-    site.of("node").ask(19, 2, array(topics) + struct.pack(">i?", 60_000, False))
+    site.place({"__consumer_offsets": [1], "__share_group_state": [keeper.id]})
     site.cluster.wait("hog has its groups", join_all)
     site.cluster.create_topic("hog", 30)
     site.cluster.wait("hog is refused", is_refused)
@@ -353,33 +330,33 @@ def test_time_on_workers_counts_for_the_caller(folder):
         return json.dumps({"schema": json.dumps({"type": "record", "name": "R", "fields": [
             {"name": f"f{n}", "type": ["null", "long"], "default": None} for n in range(fields)]})})
 
-    def call(connection, key, target, body):
-        """The pause and the status."""
-        parts = b"".join(compact(each.encode()) for each in ("POST", target, body))
-        return struct.unpack(">ih", connection.ask(key, 0, b"\0" + parts + b"\0")[1:7])
+    def call(connection, api, target, body):
+        return connection.call(api, 0, method="POST", target=target, body=body)
 
     with Site(folder, {}, TWO) as site:
         site.prepare()
         site.cluster.run("quota", "set", "--user", "hog", "request=1")
         site.cluster.wait("the schema is registered", lambda: call(
-            site.of("node"), 32119, "/subjects/t-value/versions", schema(10_000))[1] == 200)
+            site.of("node"), "ChangeSchemas", "/subjects/t-value/versions",
+            schema(10_000))["status"] == 200)
         for node in site.cluster:
-            with Connection(node.users, login=("hog", "hog")) as hog:
+            with Client(node.users, "hog", "hog") as hog:
                 check = "/compatibility/subjects/t-value/versions/latest"
-                expect(any(call(hog, 32118, check, schema(1))[0] for _ in range(100)),
-                       f"broker {node.id} has asked for no pause")
+                expect(any(call(hog, "ReadSchemas", check, schema(1))["throttle_time_ms"]
+                           for _ in range(100)), f"broker {node.id} has asked for no pause")
 
 
 @guards("access")
 def test_acknowledgements_are_not_expanded_without_a_limit(folder):
     count = 1_000_000
-    types = compact(b"\1\2" * (count // 2)) + b"\0"
-    batches = [struct.pack(">qq", n * count, (n + 1) * count - 1) + types for n in range(3)]
-    partition = bytes(4) + compact_array(batches) + b"\0"
+    partition = {"acknowledgement_batches": [
+        {"first_offset": n * count, "last_offset": (n + 1) * count - 1,
+         "acknowledge_types": b"\1\2" * (count // 2)} for n in range(3)]}
     with Site(folder, LIMIT) as site:
         site.prepare()
-        before = peak_mb(site.node)
+        before = site.node.resident_mb("VmHWM")
         expect(site.share_fetch(site.of("nobody"), [partition], 1) == 30, "nobody is let in")
         expect(site.share_fetch(site.of("hog"), [], 0, "m") == 0, "no session")
         expect(site.share_fetch(site.of("hog"), [partition], 1, "m") == 0, "the session is lost")
-        expect((grown := peak_mb(site.node) - before) < 60, f"3 MB have taken {grown} MB")
+        grown = site.node.resident_mb("VmHWM") - before
+        expect(grown < 60, f"3 MB have taken {grown} MB")

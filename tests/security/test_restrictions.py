@@ -4,8 +4,8 @@ import json
 import shlex
 import urllib.request
 
+from tests.lib.client import Client
 from tests.lib.harness import WAIT_SECONDS_MAX, Cluster, expect
-from tests.security.raw import Connection, array, text
 from tests.security.test_audit import AUDITED, TOPIC, trail, wait_for_entry
 
 OPEN = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -21,9 +21,10 @@ def mismatches(cluster, *words):
 
 
 def deny_as_other_tools(node, topic, principal, host="*", prefixed=False):
-    acl = b"\2" + text(topic) + bytes([3 + prefixed]) + text(principal) + text(host) + b"\3\2"
-    with Connection(node.bootstrap) as raw:
-        expect(raw.ask(30, 1, array([acl]))[8:10] == b"\0\0", f"{acl} is refused")
+    with Client(node.bootstrap) as raw:
+        error = raw.create_acls([topic], principal, host=host, resource_pattern_type=3 + prefixed,
+                                permission_type=2)
+    expect(not error, f"the ACL of {principal} on {topic} gets the error {error}")
 
 
 def test_what_matches_nothing_is_warned_of_and_can_be_removed(folder):

@@ -6,10 +6,10 @@ import re
 import subprocess
 
 from tests.lib.authority import Authority
+from tests.lib.client import Client
 from tests.lib.harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards
 from tests.lib.ports import free_ports
 from tests.lib.regions import Region
-from tests.security.raw import Connection
 
 MARK = "planted-secret"
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule"
@@ -65,7 +65,7 @@ def plant_settings(cluster, run):
     expect({"sasl.jaas.config", "ssl.keystore.key", "delegation.token.secret.key"} <= set(keys),
            keys)
     names = [prefix + key for key in keys for prefix in ("", "listener.name.users.")]
-    with Connection(cluster[1].bootstrap) as raw:
+    with Client(cluster[1].bootstrap) as raw:
         for name in [*names, "my.plugin.key"]:
             raw.alter_configs(4, "1", {name: MARK})
             raw.create_topics(["never"], {name: MARK})
@@ -113,7 +113,7 @@ def test_no_output_shows_a_planted_secret(folder):
         shown[f"{arguments[:2]} {len(shown)}"] = done.stdout + done.stderr
 
     with cluster:
-        with Connection(cluster.users, login=("ann", MARK)) as raw:
+        with Client(cluster.users, "ann", MARK) as raw:
             hmac = raw.create_token()[1]
         run("user", "set", "bob", text=MARK + "\n", status=0)
         run("topic", "create", "t", status=0)

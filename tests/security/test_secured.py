@@ -9,6 +9,7 @@ import time
 from tests.lib import ports
 from tests.lib.authority import TlsCluster, tls_settings, tool
 from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards, kafka_tool, thorough
+from tests.lib.polling import wait_for
 
 
 @guards("access")
@@ -158,10 +159,8 @@ def test_init_writes_a_node_and_renews_it(folder):
         kept = admin.read_text()
         command("security", "init", folder / "security", "--days", 3)
         expect(admin.read_text() == kept, "the admin has changed")
-        deadline = time.monotonic() + WAIT_SECONDS_MAX
-        while "has read its stores anew" not in (folder / "out").read_text():
-            expect(time.monotonic() < deadline, "the new certificate is not taken")
-            time.sleep(0.1)
+        wait_for("the new certificate is taken",
+                 lambda: "has read its stores anew" in (folder / "out").read_text())
         command("topic", "create", "orders", "--command-config", admin)
     finally:
         process.terminate()

@@ -3,15 +3,14 @@
 import contextlib
 import json
 import pathlib
-import struct
 import subprocess
 import tempfile
 import time
 
 from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, expect
+from tests.lib.messages import ask, errors_in
 from tests.tier.sites import Site
 from tests.tier.stores import Proxy, S3Server, s3_error
-from tests.tier.test_tiered_topics import call
 
 SETTINGS = ["retention.ms=-1", "local.retention.bytes=1", "segment.bytes=1048576",
             "file.delete.delay.ms=100"]
@@ -123,20 +122,14 @@ def output_of(process):
     return output
 
 
-def string(text):
-    return struct.pack(">h", len(text)) + text.encode()
-
-
 def move_to_directory(node, topic, path):
-    """AlterReplicaLogDirs 1, for partition 0."""
-    response = call(node, struct.pack(">hhihi", 34, 1, 1, -1, 1) + string(str(path))
-                    + struct.pack(">i", 1) + string(topic) + struct.pack(">ii", 1, 0))
-    expect(response[-2:] == b"\0\0", response)
+    """Of partition 0."""
+    response = ask(node, "AlterReplicaLogDirs", 1, path=str(path), name=topic)
+    expect(errors_in(response) == [0], response)
 
 
 def list_offset(node, topic, which, replica=-1):
     """ListOffsets 11, for partition 0: the error, the offset and the leader epoch."""
-    request = (struct.pack(">hhihbibb", 2, 11, 1, -1, 0, replica, 0, 2) + bytes([len(topic) + 1])
-               + topic.encode() + struct.pack(">biiqbbib", 2, 0, -1, which, 0, 0, 30_000, 0))
-    error, _, found, epoch = struct.unpack(">hqqi", call(node, request)[-25:-3])
-    return error, found, epoch
+    found = ask(node, "ListOffsets", 11, replica_id=replica, name=topic, timestamp=which,
+                timeout_ms=30_000)["topics"][0]["partitions"][0]
+    return found["error_code"], found["offset"], found["leader_epoch"]

@@ -21,11 +21,10 @@ import time
 import urllib.parse
 from xml.etree import ElementTree
 
+from tests import ROOT
 from tests.lib import ports
 from tests.lib.harness import WAIT_SECONDS_MAX, expect
 from tests.tier import ceph
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 # Nothing that a test starts may get its user's account.
 for inherited in [name for name in os.environ if name.startswith(("AWS_", "MINIO_", "CEPH_"))]:

@@ -1,19 +1,11 @@
 """What a backup has after `moldau tier sync`, and what a restore must not bring back."""
 
 from tests.lib.harness import expect, guards
-from tests.lib.messages import Connection
+from tests.lib.messages import ask
 from tests.tier.sites import ACLS, Site, found, moved_away
 from tests.tier.stores import Proxy, S3Server
 
 OPEN = ACLS | {"allow.everyone.if.no.acl.found": "true"}
-
-
-def ask(node, api, version, **given):
-    connection = Connection(int(node.bootstrap.rsplit(":", 1)[1]))
-    try:
-        return connection.ask(api, version, **given)
-    finally:
-        connection.close()
 
 
 def offsets_of(site, group):

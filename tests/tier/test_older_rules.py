@@ -4,7 +4,7 @@ import json
 
 from tests.lib.harness import expect, guards
 from tests.sasl.place import PLAIN_USERS
-from tests.sasl.raw import EXPIRE_TOKEN, Connection
+from tests.sasl.raw import Connection
 from tests.tier.sites import ACLS, Site, found, moved_away
 from tests.tier.test_eras import go_back, snapshot, stop, twin, wait_until_read_only
 
@@ -94,7 +94,7 @@ def test_newer_records_wait_while_somebody_can_log_in_as_a_reader(folder):
             for right in rights:
                 site.run("acl", "remove", *right)
             alice = Connection(address).plain("alice", "alice-secret")
-            expect(alice.change_token(EXPIRE_TOKEN, mac, 0) == 0, "the token has not expired")
+            expect(alice.expire_token(mac, 0) == 0, "the token has not expired")
 
         site.tier("sync")
         snapshot(site, older)

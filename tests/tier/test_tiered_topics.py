@@ -3,12 +3,13 @@
 import contextlib
 import re
 import shutil
-import socket
-import struct
 import subprocess
 import time
 
+from tests.lib.client import partitions_in
 from tests.lib.harness import ROOT, WAIT_SECONDS_MAX, Cluster, expect, guards
+from tests.lib.messages import ask, errors_in
+from tests.tier.cold import list_offset
 from tests.tier.sites import Site
 from tests.tier.stores import Proxy, S3Server
 
@@ -57,35 +58,18 @@ def expect_all(cluster, topic, count):
     expect(got == committed(count), f"{len(got)} records from {got[:1]} to {got[-1:]}")
 
 
-def call(node, request):
-    host, port = node.bootstrap.split(":")
-    with socket.create_connection((host, int(port)), timeout=WAIT_SECONDS_MAX) as connection:
-        connection.sendall(struct.pack(">i", len(request)) + request)
-        response = connection.makefile("rb")
-        return response.read(struct.unpack(">i", response.read(4))[0])
-
-
 def fetch(node, positions, wait_ms=0):
     """Whether one Fetch 4 brings records, for each topic from its offset on."""
-    request = struct.pack(">hhihiiiibi", 1, 4, 1, -1, -1, wait_ms, 1, 1 << 24, 0, len(positions))
-    for topic, position in positions.items():
-        request += struct.pack(f">h{len(topic)}siiqi", len(topic), topic.encode(), 1, 0, position,
-                               1 << 20)
-    body, at, brought = call(node, request), 12, {}
-    for topic in positions:
-        at += 2 + len(topic) + 4
-        _, error, _, _, _, size = struct.unpack_from(">ihqqii", body, at)
-        expect(error == 0, f"{topic} has the error {error}")
-        brought[topic] = size > 0
-        at += 30 + size
-    return brought
+    topics = [{"topic": topic, "fetch_offset": offset} for topic, offset in positions.items()]
+    found = partitions_in(ask(node, "Fetch", 4, max_wait_ms=wait_ms, min_bytes=1, topics=topics,
+                              max_bytes=1 << 24, partition_max_bytes=1 << 20))
+    expect(not any(each["error_code"] for each in found), f"{list(positions)}: {errors_in(found)}")
+    return {topic: bool(each["records"]) for topic, each in zip(positions, found, strict=True)}
 
 
 def offset(cluster, topic, which):
-    """ListOffsets 11, which the client's library lacks. -1 after an error."""
-    request = (struct.pack(">hhihbibb", 2, 11, 1, -1, 0, -1, 0, 2) + bytes([len(topic) + 1])
-               + topic.encode() + struct.pack(">biiqbbib", 2, 0, -1, which, 0, 0, 30_000, 0))
-    error, _, found, _ = struct.unpack(">hqqi", call(cluster.leader(topic), request)[-25:-3])
+    """-1 after an error."""
+    error, found, _ = list_offset(cluster.leader(topic), topic, which)
     return found if error == 0 else -1
 
 

@@ -1,7 +1,6 @@
 """A released controller succeeds one that died in the middle of a large decision."""
 
 import contextlib
-import struct
 
 from tests.bench import simulated_brokers, wire
 from tests.lib.harness import MOLDAU, Cluster, expect, guards
@@ -18,10 +17,9 @@ def log_bytes(node):
 
 
 def ask_once_to_be_fenced(port, broker):
-    body = struct.pack(">xiqq??x", broker.id, broker.epoch, simulated_brokers.CAUGHT_UP, True,
-                       False)
-    with contextlib.suppress(TimeoutError):
-        wire.exchange(port, simulated_brokers.HEARTBEAT, 0, body, timeout=0.2)
+    with contextlib.suppress(TimeoutError), wire.connect(port, timeout=0.2) as connection:
+        connection.call("BrokerHeartbeat", 0, broker_id=broker.id, broker_epoch=broker.epoch,
+                        current_metadata_offset=simulated_brokers.CAUGHT_UP, want_fence=True)
 
 
 @guards("upgrade")

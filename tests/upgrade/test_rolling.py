@@ -1,7 +1,9 @@
 """A loaded cluster, its edge and its mirror go from a release to this build, and back."""
 
+from tests.lib import balancers
 from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, Cluster, expect, guards
-from tests.lib.regions import Region, balancers, free_ports
+from tests.lib.ports import free_ports
+from tests.lib.regions import Region
 from tests.upgrade.releases import RELEASED, restart_as, start_released, wait_for_level
 from tests.upgrade.workload import PARTITIONS, Reader, TransactionalWriter, Writer, login
 

@@ -2,6 +2,8 @@
 
 import struct
 
+from tests.lib.batches import crc32c
+
 NAME = "moldau.journal"
 # Magic, checksum of what follows it, version, counter, journal id, directory id, bytes of a region,
 # sealed; of the writer: incarnation, broker epoch, quorum epoch; first live region.
@@ -12,15 +14,6 @@ REGION = struct.Struct(">8sIi16sQQ")
 REGION_MAGIC = b"MOLDREGI"
 CHECKSUM_END = 12
 VERSION = 1
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
-    return crc ^ 0xFFFFFFFF
 
 
 class Journal:

@@ -2,8 +2,9 @@
 
 import re
 
-from tests.cluster.share_wire import ask, batch
+from tests.lib.batches import batch
 from tests.lib.harness import expect
+from tests.lib.messages import ask
 
 # Node 2 is there so that one of the controllers is a standby.
 ROLES = ["controller", "broker,controller", "broker", "broker"]

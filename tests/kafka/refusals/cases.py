@@ -1,6 +1,6 @@
 """Who asks, and what: each API as its types fill it, with the values that some need."""
 
-import struct
+from tests.lib.batches import batch
 
 TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID = 2, 3, 4, 5
 RESOURCES = {"topic": TOPIC, "group": GROUP, "cluster": CLUSTER, "txn": TRANSACTIONAL_ID}
@@ -50,23 +50,6 @@ def rights_of(user):
     words = [] if user == NOBODY else user.split("_")
     return [(RESOURCES[resource], OPERATIONS[operation])
             for resource, operation in zip(words[::2], words[1::2], strict=True)]
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ 0x82F63B78 * (crc & 1)
-    return crc ^ 0xFFFFFFFF
-
-
-def batch(transactional):
-    """Of one record."""
-    producer = (0, 0, 0) if transactional else (-1, -1, -1)
-    checked = (struct.pack(">hiqqqhii", 16 * transactional, 0, 1, 1, *producer, 1)
-               + bytes([14, 0, 0, 0, 1, 2, 120, 0]))
-    return struct.pack(">qiibI", 0, len(checked) + 9, -1, 2, crc32c(checked)) + checked
 
 
 def topic(names):
@@ -139,8 +122,9 @@ VARIANTS = {
     "ListOffsets": {"": {"replica_id": -1, "timestamp": -1}},
     "Metadata": {"": {"topic_id": NO_ID}, "by id": {"name": None}, "all": {"topics": None}},
     "OffsetFetch": {"": {}, "all": {"topics": None, "groups": [{"topics": None}]}},
-    "Produce": {"": {"acks": -1, "records": batch(False)},
-                "transactional": {"acks": -1, "records": batch(True), "transactional_id": txn}},
+    "Produce": {"": {"acks": -1, "records": batch(b"x", timestamp=1)},
+                "transactional": {"acks": -1, "transactional_id": txn, "records": batch(
+                    b"x", timestamp=1, producer=(0, 0, 0), transactional=True)}},
     "ShareAcknowledge": {"": {"group_id": group, "member_id": "m", "share_session_epoch": 1}},
     "ShareFetch": {"": {"group_id": group, "member_id": "m", "acknowledgement_batches": [],
                         "forgotten_topics_data": [], "max_records": 1, "batch_size": 1,
