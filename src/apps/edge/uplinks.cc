@@ -167,7 +167,7 @@ rt::Task<std::string> Uplinks::run_tunnel(rt::Endpoint server) {
   if (prepare_ != nullptr) prepare_(*tunnel);
   rt::Scope asking(*loop_);
   asking.spawn(follow_versions(&*tunnel, asking.token()));
-  if (dialled->welcome.tells_of_logins) asking.spawn(follow_logins(&*tunnel));
+  asking.spawn(follow_logins(&*tunnel));
   co_await tunnel->run(dialled->connection.get());
   co_await asking.stop_and_join();
   std::string why = tunnel->failure();

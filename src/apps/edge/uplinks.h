@@ -52,7 +52,7 @@ class Uplinks {
   [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
   // Moves when a broker tells of changed logins, and when one can no longer tell.
   [[nodiscard]] std::uint64_t logins_version() const { return logins_version_; }
-  // False for a broker of an older release.
+  // False once the broker has closed the stream on which it tells of changed logins.
   [[nodiscard]] bool hears_of_logins(const tunnel::Tunnel* tunnel) const {
     return telling_.contains(tunnel);
   }

@@ -21,7 +21,6 @@ tunnel::Welcome welcome_to(const Processor& processor, const RequestContext& ask
                            const tunnel::Hello& hello) {
   tunnel::Welcome welcome = processor.welcome(asker, hello);
   if (welcome.refusal.empty() && hello.role == tunnel::Role::kEdge) {
-    welcome.tells_of_logins = true;
     welcome.session_limits = processor.logins().session_limits(asker.listener->name);
   }
   return welcome;

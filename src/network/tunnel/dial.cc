@@ -30,8 +30,7 @@ rt::Task<std::expected<Dialled, std::string>> dial(broker::PeerDialer* dialer, b
   auto handed =
       co_await (*channel)->hand_over(kTunnelApiKey, kTunnelVersion, encoded(hello), token);
   if (!handed) {
-    co_return std::unexpected(who + " did not open a link (" + handed.error().message +
-                              "); it is not a Moldau node, or one too old for links");
+    co_return std::unexpected(who + " did not open a link (" + handed.error().message + ")");
   }
   auto welcome = welcome_of(handed->response);
   if (!welcome) co_return std::unexpected(who + " sent a malformed response to a link request");

@@ -74,7 +74,6 @@ base::SharedBytes encoded(const Welcome& welcome) {
   put_text(out, welcome.refusal);
   put_text(out, welcome.cluster_id);
   out.i32(welcome.node.value());
-  if (!welcome.tells_of_logins) return written(out);
   put_byte(out, static_cast<std::uint8_t>(welcome.session_limits.size()));
   for (const auto& [mechanism, limit] : welcome.session_limits) {
     put_text(out, mechanism);
@@ -87,8 +86,8 @@ std::optional<Welcome> welcome_of(base::SharedBytes bytes) {
   wire::Reader in(std::move(bytes));
   Welcome welcome{
       .refusal = take_text(in), .cluster_id = take_text(in), .node = base::BrokerId(in.i32())};
-  welcome.tells_of_logins = in.remaining() > 0;
-  for (int left = welcome.tells_of_logins ? take_byte(in) : 0; left > 0; --left) {
+  // Release 0.21.0 sends the limits only to an edge that it admits.
+  for (int left = in.remaining() > 0 ? take_byte(in) : 0; left > 0; --left) {
     const std::string mechanism = take_text(in);
     const base::Milliseconds64 limit(in.i64());
     if (limit.count() > 0) welcome.session_limits[mechanism] = limit;

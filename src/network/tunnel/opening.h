@@ -36,16 +36,14 @@ struct Hello {
   base::BrokerId node{-1};  // the same; -1: any
   std::uint32_t window_bytes = kNodeWindowBytes;
   std::uint32_t ring_bytes = 0;
-  base::SharedBytes users{};  // of an edge, from release 0.11.0 on: a broker::EdgeUsers
+  base::SharedBytes users{};  // of an edge: a broker::EdgeUsers
 };
 
 struct Welcome {
   std::string refusal;  // a clause; empty when the tunnel is open
   std::string cluster_id;
   base::BrokerId node{-1};
-  // For an edge, from release 0.3.0 on: the broker serves Purpose::kLoginNews, and these are the
-  // values of connections.max.reauth.ms at the listener, by mechanism.
-  bool tells_of_logins = false;
+  // For an edge: the values of connections.max.reauth.ms at the listener, by mechanism.
   std::map<std::string, base::Milliseconds64> session_limits{};
 };
 

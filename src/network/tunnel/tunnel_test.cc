@@ -106,17 +106,15 @@ class TunnelTest : public testing::Test {
   rt::Scope far_scope_{far_.loop(0)};
 };
 
-TEST(Welcome, TellsOfLoginsOnlyInBytesThatOlderReleasesIgnore) {
+TEST(Welcome, IsReadWithAndWithoutSessionLimits) {
   Welcome welcome{.refusal = "", .cluster_id = "c", .node = base::BrokerId(1)};
-  const base::SharedBytes older = encoded(welcome);
-  welcome.tells_of_logins = true;
+  const base::SharedBytes bare = encoded(welcome);
+  EXPECT_EQ(welcome_of(bare.slice(0, bare.size() - 1)).value().node, welcome.node)
+      << "as release 0.21.0 sends it to a node";
   welcome.session_limits["PLAIN"] = 2s;
-  const base::SharedBytes newer = encoded(welcome);
-  EXPECT_TRUE(newer.text().starts_with(older.text()));
-  EXPECT_FALSE(welcome_of(older).value().tells_of_logins);
-  EXPECT_TRUE(welcome_of(newer).value().tells_of_logins);
-  EXPECT_EQ(welcome_of(newer).value().session_limits, welcome.session_limits);
-  EXPECT_FALSE(welcome_of(newer.slice(0, newer.size() - 1)));
+  const base::SharedBytes limited = encoded(welcome);
+  EXPECT_EQ(welcome_of(limited).value().session_limits, welcome.session_limits);
+  EXPECT_FALSE(welcome_of(limited.slice(0, limited.size() - 1)));
 }
 
 TEST_F(TunnelTest, CarriesTheOpeningAndFramesOfAnySizeInOrder) {
