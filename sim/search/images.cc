@@ -25,8 +25,7 @@ metadata::Image image_after(const metadata::Image& image,
 
 // The text has all in which two images of a search can differ for a plan.
 std::string text_of(const Images::Entry& entry) {
-  std::string text = name_of(entry.cluster) + std::to_string(entry.deletions) +
-                     (links::stores_promotion_history(entry.image) ? "+" : "-");
+  std::string text = name_of(entry.cluster) + std::to_string(entry.deletions) + "\n";
   for (const auto& [id, topic] : entry.image.topics()) {
     text += id.to_string();
     text += std::to_string((*topic->partitions.begin()).value.leader_epoch.value()) + "\n";
@@ -48,9 +47,8 @@ Images::Images()
 Images::~Images() = default;
 
 ImageId Images::first(Cluster cluster) {
-  std::vector<metadata::Record> records =
-      controller::bootstrap_records({.features = {{std::string(metadata::kMoldauVersionFeature),
-                                                   metadata::kPromotionHistoryLevel}}});
+  std::vector<metadata::Record> records = controller::bootstrap_records(
+      {.features = {{std::string(metadata::kMoldauVersionFeature), metadata::kMoldauLevel}}});
   wire::RegisterBrokerRecord broker;
   broker.broker_id = base::BrokerId(1);
   broker.fenced = false;

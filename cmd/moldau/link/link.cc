@@ -364,8 +364,9 @@ void add_link_encryption(CLI::App& link, Action& action) {
       "what they held.\n\nExample:\n  moldau link encrypt from-eu")
       .takes_name();
   add_link_command<&decrypt_credentials>(
-      link, action, "decrypt", "Store a link's credentials without encryption, as 0.2.1 needs them",
-      "Example:\n  moldau link decrypt from-eu")
+      link, action, "decrypt", "Store a link's credentials without encryption",
+      "Run it for each encrypted link before you unset moldau.links.key.file. The credentials then "
+      "lie unencrypted in the metadata log.\n\nExample:\n  moldau link decrypt from-eu")
       .takes_name();
 }
 

@@ -17,12 +17,11 @@
 #include "cmd/moldau/link/link.h"
 #include "config/layers.h"
 #include "metadata/derived_topic.h"
-#include "metadata/moldau_version.h"
 
 namespace moldau::cmd {
 namespace {
 
-// No link of any release copies a topic whose name begins with two underscores.
+// No link copies a topic whose name begins with two underscores.
 using metadata::kRehearsalPrefix;
 
 template <class Name>
@@ -71,29 +70,9 @@ rt::Task<client::ClientResult<std::vector<base::TopicName>>> mirrors_to_rehearse
       "a rehearsal needs topics that are mirroring; see: moldau link describe " + options->name);
 }
 
-// A broker that is down does not hold a rehearsal up.
-rt::Task<client::ClientResult<void>> check_brokers_protect_forks(client::Cluster* cluster) {
-  const auto is_recent = [](const auto& feature) {
-    return feature.name == metadata::kMoldauVersionFeature &&
-           feature.max_version > metadata::kErasLevel;
-  };
-  CO_TRY(co_await cluster->refresh(std::nullopt, cluster->default_deadline()));
-  for (const client::BrokerInfo& broker : cluster->brokers()) {
-    const auto channel = co_await cluster->channel(broker.id);
-    if (!channel || std::ranges::any_of((*channel)->api_versions().supported_features, is_recent))
-      continue;
-    co_return client::fail(client::ClientErrorKind::kUnsupported,
-                           "broker " + std::to_string(broker.id.value()) +
-                               " would serve a rehearsal's topics to pattern subscriptions, and "
-                               "without the mirrors' ACLs; upgrade it to 0.14.0 first");
-  }
-  co_return {};
-}
-
 rt::Task<client::ClientResult<RehearsalWork>> begin_rehearsal(client::Cluster* cluster,
                                                               const LinkOptions* options) {
   const auto mirrors = CO_TRY(co_await mirrors_to_rehearse(cluster, options));
-  CO_TRY(co_await check_brokers_protect_forks(cluster));
   // The offsets come first, so that no group is ahead of its output in the forks.
   client::GroupAdmin admin(*cluster);
   const auto groups = CO_TRY(co_await admin.list());

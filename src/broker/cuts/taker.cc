@@ -82,7 +82,7 @@ rt::Task<Report> step_at(broker::ApiContext* shard, base::BrokerId id,
   const std::string name = "broker " + std::to_string(id.value());
   if (response.error().kind == client::ClientErrorKind::kUnsupported) {
     co_return Report{.error_code = wire::ErrorCode::kUnsupportedVersion,
-                     .error_message = name + " is not Moldau 0.9.0 or later"};
+                     .error_message = name + " is not Moldau"};
   }
   co_return Report{.error_code = wire::ErrorCode::kBrokerNotAvailable,
                    .error_message = name + " does not respond"};

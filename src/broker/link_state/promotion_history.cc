@@ -9,7 +9,6 @@
 #include "base/assert.h"
 #include "base/number_text.h"
 #include "link_state/topic_state.h"
-#include "metadata/moldau_version.h"
 
 namespace moldau::links {
 namespace {
@@ -234,7 +233,7 @@ void PromotionHistory::fit_limits() {
   }
 }
 
-void PromotionHistory::store(TopicState& state, bool whole) const {
+void PromotionHistory::store(TopicState& state) const {
   state.history.term = last().id;
   state.history.parent = terms_.size() > 1 ? terms_[terms_.size() - 2].id : "";
   state.history.ends = last().starts;
@@ -242,11 +241,7 @@ void PromotionHistory::store(TopicState& state, bool whole) const {
   for (const Term& term : terms_) {
     if (term.spared) state.history.spared.push_back(term.id);
   }
-  if (whole) state.history.lineage = *this;
-}
-
-bool stores_promotion_history(const metadata::Image& image) {
-  return image.feature_level(metadata::kMoldauVersionFeature) >= metadata::kPromotionHistoryLevel;
+  state.history.lineage = *this;
 }
 
 Verdict verdict_on(const PromotionHistory& own, const PromotionHistory& other) {

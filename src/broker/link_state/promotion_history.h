@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
+#include "base/ids.h"
 #include "base/time.h"
 #include "link_state/offsets.h"
-#include "metadata/image.h"
 
 namespace moldau::links {
 
@@ -37,9 +37,9 @@ struct Term {
   // The id of the cluster that writes in this term; empty if it is unknown.
   std::string writer;
   // The time at which the term began, which is later than that of every earlier term. It is 0 for
-  // the first term, and while the cluster's moldau.version is below 3. A term that a restore began
-  // has the time of the previous term, plus 1 ms if the restored cluster replaced the one that
-  // wrote in that term.
+  // the first term, and for one that was stored without the full history (see of()). A term that a
+  // restore began has the time of the previous term, plus 1 ms if the restored cluster replaced the
+  // one that wrote in that term.
   base::Timestamp began{0};
   // The offset in each partition at which the previous term ended; empty if that is unknown.
   Offsets starts;
@@ -72,9 +72,9 @@ class PromotionHistory {
  public:
   explicit PromotionHistory(Term first) : terms_{std::move(first)} {}
 
-  // Builds the history of the topic `id` in the cluster `cluster_id` from the topic's state. If the
-  // full history is not stored, or a node of release 0.3.0 has not kept it up to date, the last two
-  // terms come from HistoryState::term, `parent` and `ends`.
+  // Builds the history of the topic `id` in the cluster `cluster_id` from the topic's state.
+  // Releases up to 0.21.0 may have stored only the last two terms: in HistoryState::term, `parent`
+  // and `ends`.
   [[nodiscard]] static PromotionHistory of(const base::TopicId& id, const TopicState& state,
                                            std::string_view cluster_id);
   // Parses the result of text(). Returns std::nullopt if the text is malformed, exceeds the limits
@@ -111,9 +111,8 @@ class PromotionHistory {
   // first_replaced() on, without offsets.
   [[nodiscard]] PromotionHistory as_claim() const;
 
-  // Writes the last two terms into `state`, in the fields that every release reads. If `whole` is
-  // true, it also writes the full history.
-  void store(TopicState& state, bool whole) const;
+  // Writes the full history into `state`, and the last two terms into their own fields.
+  void store(TopicState& state) const;
 
   friend bool operator==(const PromotionHistory&, const PromotionHistory&) = default;
 
@@ -123,9 +122,6 @@ class PromotionHistory {
 
   std::vector<Term> terms_;
 };
-
-// Reports whether the cluster's moldau.version is high enough to store full promotion histories.
-[[nodiscard]] bool stores_promotion_history(const metadata::Image& image);
 
 // The result of comparing the local topic's promotion history with that of another cluster's topic.
 struct Verdict {

@@ -20,10 +20,13 @@ Term term_from(std::string id, std::int64_t began, const std::vector<std::int64_
   return term;
 }
 
+// Without `whole`, as releases up to 0.21.0 may have stored it: the last two terms only.
 config::Values stored_lineage(const PromotionHistory& lineage, const config::Values& settings,
                               bool whole) {
   TopicState state = read_state(settings);
-  lineage.store(state, whole);
+  const std::optional<PromotionHistory> before = state.history.lineage;
+  lineage.store(state);
+  if (!whole) state.history.lineage = before;
   return settings_of(state);
 }
 
@@ -169,7 +172,7 @@ TEST(RestoredTerm, GivesWayToAnyPromotionAndTiesWithItsLike) {
         {.id = base::Uuid{.msb = 7, .lsb = number}.to_string(), .starts = {base::Offset(5)}},
         takes_over);
   };
-  // Below moldau.version 3 a promotion has no time.
+  // A promotion that was stored without the full history has no time.
   for (const char* text : {"1|first;;0;|standby/2;;0;8", "1|first;;0;|standby/2;;99;8"}) {
     const PromotionHistory promoted = PromotionHistory::parse(text).value_or(first);
     EXPECT_EQ(verdict_on(restored(1, true), promoted).boundary, Offsets{base::Offset(5)});

@@ -193,7 +193,7 @@ struct Reader {
 };
 
 // Describes how the topic was last promoted, from a mirror to a writable topic. Release 0.3.0
-// promotes without storing this, so it is valid only while `term` equals HistoryState::parent.
+// promoted without storing this, so it is valid only while `term` equals HistoryState::parent.
 struct Promotion {
   // The wire::LinkCommand that promoted the topic.
   std::int8_t command = 0;
@@ -272,7 +272,7 @@ struct RetentionPause {
 // the source is not known to have all keys itself; with kCopiesWholeSource it is.
 enum class Filling : std::uint8_t { kNo, kAwaitsWholeSource, kCopiesWholeSource };
 // Whether links merge other clusters' records into the topic, and how: with compaction (kAsTable)
-// or without (kAsUnion). kAsEither comes from release 0.3.0, which does not store the kind.
+// or without (kAsUnion). kAsEither comes from release 0.3.0, which did not store the kind.
 enum class Merged : std::uint8_t { kNo, kAsEither, kAsTable, kAsUnion };
 
 // How much a merged topic has of each origin, the cluster and topic in which records were first
@@ -335,7 +335,7 @@ struct HistoryState {
   std::string parent;
   // The offsets at which the Term `parent` ended; empty if they are unknown.
   Offsets ends;
-  // The full promotion history, which is stored from moldau.version 3 on.
+  // The full promotion history. PromotionHistory::of() makes up for one that is missing or stale.
   std::optional<PromotionHistory> lineage;
   // The ids of the terms for which Term::spared is true.
   std::vector<std::string> spared;

@@ -1,7 +1,6 @@
-// What moldau.version 3 adds to link_settings.h: a linked topic's lineage, which is its history of
-// promotions, and the controller's notes about linked topics that were deleted. A term is the time
-// in which one cluster accepts writes for the topic. The names and texts are frozen. Values; any
-// loop.
+// The settings that hold a linked topic's lineage, which is its history of promotions, and the
+// controller's notes about linked topics that were deleted. A term is the time in which one cluster
+// accepts writes for the topic. The names and texts are frozen. Values; any loop.
 #pragma once
 
 #include <cstdint>
@@ -14,8 +13,6 @@
 
 namespace moldau::config {
 
-// All topic settings of moldau.version 3 have this prefix. Lowering the version removes them.
-inline constexpr std::string_view kLineageKeyPrefix = "moldau.link.lineage.";
 // Holds the topic's terms, in the text format of link_state/promotion_history.h.
 inline constexpr std::string_view kLineageTermsKey = "moldau.link.lineage.terms";
 // Holds the ids of the topics that a mirror topic's records pass through, from its direct source to

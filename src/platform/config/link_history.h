@@ -1,5 +1,5 @@
 // The settings in which restores, forks and the controller record a topic's past, for cluster links
-// to read. Releases before 0.9.0 ignore them. The names and texts are frozen. Values; any loop.
+// to read. The names and texts are frozen. Values; any loop.
 #pragma once
 
 #include <string_view>
@@ -7,8 +7,7 @@
 namespace moldau::config {
 
 // Holds the history of promotions with which a topic was restored, in the text format of
-// link_state/promotion_history.h. It is a separate setting, because an older release would mistake
-// a restore for a promotion, and fail back to it.
+// link_state/promotion_history.h.
 inline constexpr std::string_view kRestoredTermsKey = "moldau.link.restored.terms";
 // Holds, for a topic that was restored from a backup, the lowest leader epoch from whose batches
 // the topic inherits producer state. If the topic is a fork (it began with another topic's

@@ -17,8 +17,7 @@
 
 namespace moldau::config {
 
-// Holds "FIRST-EPOCH;OFFSETS" for each promotion, the oldest first, separated by "|". It is no part
-// of moldau.link.lineage.terms, because older releases could then not read that setting.
+// Holds "FIRST-EPOCH;OFFSETS" for each promotion, the oldest first, separated by "|".
 inline constexpr std::string_view kTermEpochsKey = "moldau.link.epochs";
 // Holds the highest leader epoch that the topic had when it last truncated divergent records.
 inline constexpr std::string_view kRewoundEpochKey = "moldau.link.epochs.rewound";

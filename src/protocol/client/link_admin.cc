@@ -74,12 +74,8 @@ rt::Task<ClientResult<wire::DescribeLinksResponse::Link>> describe_one_link(Clus
 
 rt::Task<ClientResult<wire::ReadSourceResponse>> read_source(Cluster* cluster,
                                                              wire::ReadSourceRequest request) {
-  auto response =
-      co_await ask_about_links<wire::ReadSourceResponse>(cluster, std::move(request), "Alter");
-  if (response || response.error().kind != ClientErrorKind::kUnsupported) co_return response;
-  co_return fail(ClientErrorKind::kUnsupported,
-                 "The broker cannot read a link's source for a client. Upgrade it to release 0.4.0 "
-                 "or later.");
+  co_return co_await ask_about_links<wire::ReadSourceResponse>(cluster, std::move(request),
+                                                               "Alter");
 }
 
 rt::Task<ClientResult<wire::DescribeResidencyResponse>> describe_residency(Cluster* cluster,

@@ -18,15 +18,14 @@ using wire::LinkCommand;
 using ToldLink = wire::DescribeLinksResponse::Link;
 using ToldTopic = wire::DescribeLinksResponse::Topic;
 using ToldTopics = std::map<base::TopicName, const ToldTopic*>;
-// The topics of a command, each with its step after it; -1 from a broker of 0.3.0.
+// The topics of a command, each with its step after it.
 using Steps = std::map<base::TopicName, std::int64_t>;
 
 constexpr base::Duration kPromotionLook = std::chrono::milliseconds(100);
 constexpr base::Duration kConfirmationTimeMax = std::chrono::seconds(10);
 // The cut of a healthy link is younger.
 constexpr base::Duration kNextCutWaitMax = std::chrono::seconds(3);
-// Looks for which a halt has to last: the manager's notes are a round old, and a broker of 0.3.0
-// does not tell whether it has heard of the command.
+// Looks for which a halt has to last: the manager's notes are a round old.
 constexpr int kLooksUntilBelieved = 15;
 
 Steps steps_of(const wire::ManageLinkResponse& response) {
@@ -48,17 +47,16 @@ const ToldTopic* told_since(const ToldTopics& topics, const base::TopicName& nam
                             std::int64_t step) {
   const auto found = topics.find(name);
   if (found == topics.end() || found->second->partitions.empty()) return nullptr;
-  return found->second->step < 0 || found->second->step >= step ? found->second : nullptr;
+  return found->second->step >= step ? found->second : nullptr;
 }
 
 bool was_promoted_by(const ToldTopic& topic, LinkCommand command) {
   return topic.promoted_by == std::to_underlying(command);
 }
 
-// A broker of 0.3.0 tells neither the groups nor a step, and a deleted link has no settings.
+// A deleted link has no settings.
 bool copies_no_groups(const ToldLink& link) {
-  return link.groups.empty() && link.state != link_word::kDeleted &&
-         std::ranges::any_of(link.topics, [](const ToldTopic& topic) { return topic.step >= 0; });
+  return link.groups.empty() && link.state != link_word::kDeleted;
 }
 
 std::string trouble_with(const ToldLink& link, const ToldTopic& topic) {
@@ -140,11 +138,9 @@ rt::Task<CancelClaims> await_confirmation(Cluster* cluster, std::string name, St
     const ToldTopics topics = topics_by_name(*link);
     std::erase_if(steps, [&](const auto& one) {
       const ToldTopic* topic = told_since(topics, one.first, one.second);
-      return one.second >= 0 && topic != nullptr && topic->source_takes_writes;
+      return topic != nullptr && topic->source_takes_writes;
     });
-    const bool can_tell =
-        std::ranges::any_of(steps, [](const auto& one) { return one.second >= 0; });
-    if (!can_tell || cluster->loop().now() >= deadline ||
+    if (steps.empty() || cluster->loop().now() >= deadline ||
         !co_await rt::sleep_for(cluster->loop(), kPromotionLook, cluster->token())) {
       break;
     }
@@ -168,7 +164,7 @@ rt::Task<ClientResult<CancelClaims>> give_up_switchover(Cluster* cluster, std::s
     }
     own.push_back(topic);
     // The manager, or another operator, has cancelled it already.
-    if (told->state == link_word::kMirroring && (told->step < 0 || told->step > step)) {
+    if (told->state == link_word::kMirroring && told->step > step) {
       mirrors[topic] = told->step;
     }
   }
@@ -267,7 +263,7 @@ void claim_switched(const ToldTopic& topic, const ToldTopic* before, SwitchoverC
   claims.promoted.push_back(promoted_topic(topic, before));
   add_groups_left(topic, claims.groups_left_out);
   add_skipped_ranges(topic, claims.doubts);
-  // A manager of release 0.8.0 does not store it with the promotion.
+  // Release 0.8.0 did not store the damage with a promotion.
   add_damage(before != nullptr && topic.damaged_partition.value() < 0 ? *before : topic,
              claims.doubts);
   const auto doubt = [&](std::string reason) {
@@ -278,7 +274,7 @@ void claim_switched(const ToldTopic& topic, const ToldTopic* before, SwitchoverC
   if (was_promoted_by(topic, LinkCommand::kSwitchover)) return;
   claims.offsets_carried = false;
   if (!was_promoted_by(topic, LinkCommand::kFailover)) {
-    doubt("A broker older than 0.4.0 took part, which does not tell what it has checked.");
+    doubt("Its promotion has not noted what it checked.");
     return;
   }
   doubt("A failover has promoted it, without the records that were not copied yet.");
@@ -363,8 +359,6 @@ void claim_failed_over(const ToldTopic& topic, const ToldTopic* before, Failover
           (before->problem.empty() ? "" : " " + before->problem));
   } else if (before->state == link_word::kStopped || before->state == link_word::kRefused) {
     doubt("It was " + before->state + ". " + before->problem);
-  } else if (before->step < 0 && !before->problem.empty()) {
-    doubt(before->problem);
   }
 }
 
@@ -400,14 +394,6 @@ std::int64_t FailedOverTopic::lost_records() const {
 rt::Task<ClientResult<SwitchoverLook>> look_at_switchover(Cluster* cluster, PromotionOrder order) {
   const auto checked = co_await command_link(
       cluster, link_request(LinkCommand::kCheckSwitchover, order.link, order.topics));
-  // Release 0.3.0 has no code of its own for this refusal, and its text will never change.
-  if (!checked && checked.error().message == "This version does not know that command.") {
-    co_return fail(ClientErrorKind::kUnsupported,
-                   "the broker is older than 0.4.0, and cannot look at a switchover without "
-                   "beginning it. Nothing has changed. Upgrade the brokers, or see: moldau link "
-                   "describe " +
-                       order.link);
-  }
   if (!checked) co_return std::unexpected(checked.error());
   SwitchoverLook look{.topics = checked->topics,
                       .obstacles = remarks_of(checked->obstacles),

@@ -89,7 +89,7 @@ struct SwitchoverClaims {
   // command began, that the link may see, and that is neither promoted nor written here already.
   std::vector<TopicRemark> topics_left_out;
   std::vector<GroupRemark> groups_left_out;
-  // Promoted topics that may lack records of the source: skipped ranges, a failover, an old broker.
+  // Promoted topics that may lack records of the source: skipped ranges, damage, a failover.
   std::vector<TopicRemark> doubts;
   // What else differs from the source: groups that the link does not choose, settings of groups,
   // dead-letter topics, schema checks, retention.
@@ -155,7 +155,7 @@ struct FailoverClaims {
   bool copies_no_groups = false;  // by the link's settings
 };
 
-// Changes nothing. A broker of release 0.3.0 gives an error of the kind kUnsupported.
+// Changes nothing.
 rt::Task<ClientResult<SwitchoverLook>> look_at_switchover(Cluster* cluster, PromotionOrder order);
 
 // Cancels its own topics when `order.wait` is over, or when `interrupted` is stopped.

@@ -56,7 +56,7 @@ inline constexpr std::string_view kPaused = "paused";
 inline constexpr std::string_view kEncrypted = "encrypted";
 // Begins the names under which a link notes the ACLs, quotas and users of its source.
 inline constexpr std::string_view kLedgerPrefix = "ledger.";
-// No link stores it. A change expects it, so that a controller that cannot copy those refuses.
+// No link stores it. Brokers of 0.21.0 expect it in a change of those, and the controller skips it.
 inline constexpr std::string_view kCopiesAccess = "copies.access";
 
 // Every setting that is not known to be harmless is hidden, and encrypted.

@@ -313,10 +313,9 @@ rt::Task<TopicVerdict> verify_topic(client::Cluster* cluster, std::string link,
     const wire::ReadSourceResponse& told = verifier.told();
     if (!outcome || verifier.is_left_out()) {
       verdict.kind = outcome ? TopicVerdict::Kind::kLeftOut : TopicVerdict::Kind::kFailed;
-      verdict.why = outcome
-                        ? "Its records cannot be told apart by their region: the broker is older "
-                          "than 0.19.0, or the regions share records through a fork or a promotion."
-                        : outcome.error().message;
+      verdict.why = outcome ? "Its records cannot be told apart by their region: the regions share "
+                              "records through a fork or a promotion."
+                            : outcome.error().message;
       break;
     }
     ++progress->partitions_done;

@@ -65,8 +65,7 @@ std::string gone_back_text(const links::AccessPlan& plan) {
 }
 
 std::string not_taken_text(const LocalCluster::Result& result) {
-  return "The controller does not take the changes. It needs release 0.4.0, and says: " +
-         result.error_message;
+  return "The controller does not take the changes: " + result.error_message;
 }
 
 std::string refused_step(const links::AccessStep& step, const std::string& why) {

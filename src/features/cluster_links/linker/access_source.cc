@@ -123,7 +123,7 @@ rt::Task<base::Duration> list_access(client::Cluster* source, SourceAccesses* kn
           source, wire::DescribeClientQuotasRequest(), "describe-configs", &bytes);
     } else {
       access = unknown_access(
-          "Only Moldau 0.4.0 and later tells its users' credentials. Create the users here, and "
+          "Apache Kafka does not give its users' credentials. Create the users here, and "
           "take users out of --copy with moldau link alter.");
     }
   }
@@ -134,9 +134,7 @@ rt::Task<base::Duration> list_access(client::Cluster* source, SourceAccesses* kn
 // A source that does not tell, as one with ZooKeeper, is followed all the same: it may be revoking.
 rt::Task<> ask_for_reach(client::Cluster* source, const config::Values* ledger,
                          SourceAccesses* known) {
-  const auto needs_it = [](const SourceAccess& access) {
-    return access.items != nullptr && !access.gives_marks;
-  };
+  const auto needs_it = [](const SourceAccess& access) { return access.items != nullptr; };
   if (std::ranges::none_of(*known, needs_it, &SourceAccesses::value_type::second)) co_return;
   // The right to read quotas does not include this request.
   if (known->size() == 1 && known->contains(metadata::AccessKind::kQuotas)) co_return;
@@ -189,12 +187,10 @@ rt::Task<base::Duration> ask_for_access(client::Cluster* source, std::string own
           source->loop(), [one = std::move(*result), of = kind] { return access_in(one, of); });
     }
     if (!mark.empty()) access.mark = mark;
-    access.gives_marks = access.gives_marks || !mark.empty();
     access.reach.reset();
     access.past = past;
     ++result;
   }
-  co_await ask_for_reach(source, &ledger, known);
   co_return kAccessPeriod;
 }
 

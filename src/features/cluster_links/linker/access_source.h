@@ -1,7 +1,7 @@
 // Reads the ACLs, client quotas and SCRAM users of a link's source cluster. A Moldau source sends
-// them only when they have changed. Apache Kafka and older Moldau releases return full lists
-// (DescribeAcls, DescribeClientQuotas), so they are polled less often the longer the lists are. The
-// code runs on one event loop.
+// them only when they have changed. Apache Kafka returns full lists (DescribeAcls,
+// DescribeClientQuotas), so it is polled less often the longer the lists are. The code runs on one
+// event loop.
 #pragma once
 
 #include <map>
@@ -29,9 +29,7 @@ struct SourceAccess {
   std::string mark;
   // Whether the source's metadata was rolled back since the `mark` that the link stored last.
   links::SourcePast past = links::SourcePast::kKept;
-  // True once the source has reported a position in its metadata log (see `mark`).
-  bool gives_marks = false;
-  // For a source that reports no position: how far its metadata log reached, according to a
+  // For Apache Kafka, which has no `mark`: how far its metadata log reached, according to a
   // DescribeQuorum request that was sent after the items were read.
   std::optional<links::QuorumReach> reach;
 };

@@ -21,9 +21,7 @@ std::string alter_refusal(const LocalCluster& local_cluster, const metadata::Ima
            " is under way. Wait for its end, or cancel it: moldau link switchover " + name +
            " --cancel";
   }
-  // Its connections would keep the old settings.
-  const std::string older = links::older_broker_refusal(image, "Altering a link");
-  return older.empty() ? settings_refusal(local_cluster, given) : older;
+  return settings_refusal(local_cluster, given);
 }
 
 rt::Task<std::expected<links::LinkSpec, std::string>> with_settings(LocalCluster* local_cluster,
@@ -47,11 +45,6 @@ std::string settings_refusal(const LocalCluster& local_cluster, const config::Va
   if (link.copies(metadata::AccessKind::kAcls) && !local_cluster.broker().config().access.acls) {
     return "This cluster has no authorizer, so copied ACLs would have no effect. Set "
            "authorizer.class.name on its nodes first.";
-  }
-  for (const auto key : {wire::link_setting::kCopy, wire::link_setting::kBytesPerSecond}) {
-    if (link.get(key).empty()) continue;
-    return links::older_broker_refusal(*local_cluster.broker().image(),
-                                       "The setting " + std::string(key));
   }
   return "";
 }

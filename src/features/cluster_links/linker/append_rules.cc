@@ -215,9 +215,9 @@ class AppendRules final : public broker::PartitionFeature {
     const auto& settings = image->configs(metadata::ResourceType::kTopic, partition.topic().view());
     facts.rewinding = link.state == config::LinkState::kRewinding;
     facts.is_copy = facts.rewinding || config::is_copying(link.state);
-    // Only a cluster that keeps lineages notes which topics a link has rewound.
+    // Releases up to 0.21.0 may have noted a rewind only by its epoch.
     facts.may_have_rewound = link.step != 0 && (settings.contains(config::kLineageRewoundKey) ||
-                                                !links::stores_promotion_history(*image));
+                                                settings.contains(config::kRewoundEpochKey));
     if (!facts.rewinding) return;
     // A table is copied afresh, and its side topic has only what lies behind the boundary. Damage
     // may have taken earlier records from the source, and compaction every trace of that.

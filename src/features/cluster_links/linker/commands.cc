@@ -17,7 +17,6 @@
 #include "links/stored_cut.h"
 #include "links/succession.h"
 #include "links/unreadable.h"
-#include "metadata/moldau_version.h"
 #include "wire/link_commands.h"
 #include "wire/link_unreadable.h"
 
@@ -30,19 +29,10 @@ using wire::LinkCommand;
 
 constexpr int kCommandTriesMax = 5;
 
-// A controller of an older release would store the change unnoticed, if it did not have to find
-// this.
-void expect_encrypting_controller(links::Change& change, const links::LinkSpec& link) {
-  if (links::key_id_of(link).empty()) return;
-  links::expect_setting(change, metadata::kMoldauVersionFeature,
-                        std::to_string(metadata::kEncryptedLinksLevel));
-}
-
 // `wanted` is the link with its credentials encrypted anew, or decrypted.
 Planned<Intent> plan_encryption(const metadata::Image& image, const links::LinkSpec& wanted) {
   const links::LinkSpec stored = TRY(existing_link(image, wanted.name));
   links::Change change = wanted.change();
-  expect_encrypting_controller(change, wanted);
   const auto concerns = [](std::string_view key) {
     return key == wire::link_setting::kEncrypted || wire::link_setting::is_credential(key);
   };
@@ -75,7 +65,6 @@ Planned<Intent> plan_creation(const metadata::Image& image, const links::LinkSpe
         ErrorCode::kDuplicateResource);
   }
   links::Change change = links::LinkSpec{.name = link.name}.change();
-  expect_encrypting_controller(change, link);
   for (const auto& [key, value] : link.settings) links::set(change, key, value);
   intent.changes.push_back(std::move(change));
   return intent;
@@ -261,11 +250,6 @@ rt::Task<Planned<wire::ManageLinkResponse>> carry_out_command(
     });
     if (failed == results.end()) co_return response_to(std::move(intent), std::move(findings));
     const bool stale = failed->error_code == ErrorCode::kInvalidUpdateVersion;
-    if (stale && tries == kCommandTriesMax && !links::key_id_of(wanted).empty()) {
-      co_return refuse_command(
-          "The controller has not taken the encrypted credentials. Upgrade every node to release "
-          "0.3.0 or later, and try again.");
-    }
     if (!stale || tries == kCommandTriesMax) {
       co_return refuse_command(failed->error_message, failed->error_code);
     }

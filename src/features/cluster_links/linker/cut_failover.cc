@@ -46,7 +46,7 @@ TopicsAtCut topics_at_cut(const metadata::Image& image,
   return found;
 }
 
-// Releases before 0.14.0 copy offsets from outside of transactions ahead of the cut, and store
+// Releases before 0.14.0 copied offsets from outside of transactions ahead of the cut, and stored
 // those of the cut. Such an offset only goes back: the mirror need not have reached it.
 bool gives_way_to_cut(const links::OffsetHere* here, const links::GroupOffset& wanted,
                       const TopicAtCut& topic, base::PartitionIndex partition) {

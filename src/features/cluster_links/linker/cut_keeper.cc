@@ -214,20 +214,6 @@ rt::Task<> CutKeeper::keep_storing() {
   }
 }
 
-std::string CutKeeper::why_none(const metadata::Image& image, const links::Reports& reports) const {
-  if (!source_knows_cuts_ || !source_gives_cuts_) {
-    return "The source gives no cuts: it is Apache Kafka, or has a broker older than 0.9.0.";
-  }
-  for (const links::LocalTopic& topic : links::topics_of_link(image, link_.name)) {
-    for (std::size_t i = 0; i < topic.partitions(); ++i) {
-      const links::PartitionReport* report = reports.of(topic, i);
-      if (report == nullptr || report->commits_end != base::kNoOffset) continue;
-      return "A broker of this cluster is older than 0.9.0, and knows no cuts.";
-    }
-  }
-  return {};
-}
-
 void CutKeeper::sweep(links::TopicCuts& cuts, const metadata::Image& image) const {
   links::sweep_cuts(cuts, image, link_, topics_);
   // Its first copy may be larger than the disks, so it cannot wait for a cut to go to the tier.
@@ -248,15 +234,16 @@ rt::Task<> CutKeeper::store_reached(links::TopicCuts beginning) {
   links::TopicCuts cuts = std::move(beginning);
   cuts.insert(before.begin(), before.end());
   sweep(cuts, *image);
-  links::CutProgress progress{.obstacle = why_none(*image, reports)};
-  if (progress.obstacle.empty()) {
+  links::CutProgress progress;
+  if (source_knows_cuts_ && source_gives_cuts_) {
     progress = links::advance_cuts(cuts, local_cluster_->situation(*image, reports), link_, topics_,
                                    pending_);
   } else {
+    progress.obstacle = "The source gives no cuts: it is Apache Kafka, or has a broker that is.";
     cuts.clear();
     can_store_ = false;
     good_until_.reset();
-    if (!source_knows_cuts_ || !source_gives_cuts_) forget_pending();
+    forget_pending();
   }
   obstacle_ = std::move(progress.obstacle);
   std::optional<base::Timestamp> time;

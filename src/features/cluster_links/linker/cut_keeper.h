@@ -54,9 +54,6 @@ class CutKeeper {
   rt::Task<bool> ask();
   rt::Task<> keep_storing();
   rt::Task<> store_reached(links::TopicCuts beginning);
-  // Returns why the link cannot have any cut, or an empty string if it can have one.
-  [[nodiscard]] std::string why_none(const metadata::Image& image,
-                                     const links::Reports& reports) const;
   void sweep(links::TopicCuts& cuts, const metadata::Image& image) const;
   rt::Task<bool> store(broker::ImagePtr image, const links::TopicCuts* cuts,
                        std::optional<base::Timestamp> time);

@@ -1,7 +1,7 @@
 // Reads what a link needs to know about its source cluster's groups besides their offsets: their
 // settings, and whether ACLs hide groups from the link's principal. A Moldau source reports both in
-// a VisitSource response. Apache Kafka and releases before 0.9.0 are queried with Kafka's own
-// requests, which reveal less. The code runs on event loop 0.
+// a VisitSource response. Apache Kafka is queried with its own requests, which reveal less.
+// The code runs on event loop 0.
 #pragma once
 
 #include <map>

@@ -117,12 +117,6 @@ void GroupCopier::Pass::take_commit(const base::GroupId& group, const TopicError
       standings[id.topic].complete = false;
     } else if (error->second == wire::ErrorCode::kGroupSubscribedToTopic) {
       offset.left = "Its members read the topic here, and the source has later offsets.";
-    } else if (error->second == wire::ErrorCode::kUnknownMemberId) {
-      hold(id.topic,
-           "The group " + group.value() +
-               " cannot take its offsets: it has members here, and its coordinator is older than "
-               "0.4.0. Stop the members, or upgrade that broker.",
-           true);
     } else {
       const std::string text =
           "Offsets cannot be committed here: " + group_error_text(group, error->second);

@@ -286,7 +286,6 @@ rt::Task<bool> LinkManager::carry_out(Round* round) {
   const std::vector<LocalCluster::Result> results = co_await local_cluster_->store(changes);
   for (std::size_t i = 0; i < results.size(); ++i) {
     if (results[i].error_code == wire::ErrorCode::kNone) {
-      if (links::changes_only_epochs(changes[i])) continue;
       round->changed = round->changed || round->plans[owners[i]].state != wire::link_word::kMerging;
     } else if (!is_transient(results[i])) {
       take_refusal(*round, owners[i], changes[i], results[i].error_message);
@@ -337,7 +336,7 @@ void LinkManager::keep_notes(const Round& round, std::string problem) {
     const auto local = links::LocalTopic::find(*round.image, name.view());
     if (local && planned.state == wire::link_word::kMirroring)
       links::report_if_stale(topic, *local);
-    // Brokers of every release refuse a switchover by this field.
+    // A broker refuses a switchover by this field.
     if (round.refused.contains(name)) topic.groups_problem = planned.problem;
     // A description takes any other note of a promoted topic for one from before the promotion.
     if (planned.state == wire::link_word::kRefused && has_promoted(*round.image, link_, name)) {

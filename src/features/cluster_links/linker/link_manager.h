@@ -114,7 +114,7 @@ class LinkManager {
   // link_manager_pace.cc
   // Updates `listed_`, the list of the source's topics.
   rt::Task<client::ClientResult<void>> list_topics(Round* round);
-  rt::Task<client::ClientResult<void>> list_by_metadata(Round* round, bool is_moldau);
+  rt::Task<client::ClientResult<void>> list_by_metadata(Round* round);
   // Sends `request` to the source with only those topics for which no cached response is valid. The
   // returned response covers all topics of `request`.
   rt::Task<client::ClientResult<wire::VisitSourceResponse>> visit_changed(

@@ -32,9 +32,7 @@ rt::Task<client::ClientResult<void>> LinkManager::list_topics(Round* round) {
   if (!told && told.error().kind != client::ClientErrorKind::kUnsupported) {
     co_return std::unexpected(std::move(told).error());
   }
-  if (!told || told->surveyed_cluster_id.empty()) {
-    co_return co_await list_by_metadata(round, told.has_value());
-  }
+  if (!told) co_return co_await list_by_metadata(round);
   if (told->surveyed_cluster_id != source_->cluster_id()) {
     CO_TRY(co_await source_->refresh(std::nullopt, source_->default_deadline()));
   }
@@ -53,8 +51,8 @@ rt::Task<client::ClientResult<void>> LinkManager::list_topics(Round* round) {
   co_return {};
 }
 
-rt::Task<client::ClientResult<void>> LinkManager::list_by_metadata(Round* round, bool is_moldau) {
-  if (!is_moldau && !round->draining && loop_->now() < list_again_at_) {
+rt::Task<client::ClientResult<void>> LinkManager::list_by_metadata(Round* round) {
+  if (!round->draining && loop_->now() < list_again_at_) {
     // It shows that the source is there.
     CO_TRY(co_await source_->refresh(std::nullopt, source_->default_deadline()));
     co_return {};

@@ -10,6 +10,7 @@
 #include "linker/link_manager.h"
 #include "linker/link_pattern.h"
 #include "links/settings_plan.h"
+#include "links/source_release.h"
 #include "wire/admin_tags.h"
 #include "wire/describe_configs_request.h"
 #include "wire/describe_configs_response.h"
@@ -121,6 +122,9 @@ rt::Task<std::string> LinkManager::find_topics(Round* round) {
   }
   const auto told = co_await list_topics(round);
   if (!told) co_return "The source does not respond: " + told.error().message;
+  const auto channel = co_await source_->any_channel();
+  if (!channel) co_return "The source does not respond: " + channel.error().message;
+  if (auto why = links::old_source_refusal((*channel)->api_versions()); !why.empty()) co_return why;
   std::vector<std::string_view> names;
   names.reserve(listed_.size());
   for (const ListedTopic& listed : listed_) names.push_back(listed.topic.name.view());

@@ -15,7 +15,6 @@
 #include "links/restored_term.h"
 #include "links/trim_plan.h"
 #include "links/unreadable.h"
-#include "metadata/moldau_version.h"
 #include "replication/partition_copies.h"
 #include "replication/route.h"
 
@@ -68,16 +67,6 @@ auto imports_of(const storage::Log& log) {
          .committed = last->last_offset < log.high_watermark()});
   }
   return imports;
-}
-
-// A broker before 0.14.0 may come to lead, and knows inherited producers only by a marker.
-base::Offset promotion_known_to_all(const metadata::Image& image, const storage::Log& log) {
-  for (const auto& [id, broker] : image.brokers()) {
-    const auto served = broker.features.find(metadata::kMoldauVersionFeature);
-    if (served == broker.features.end() || served->second.max < metadata::kInlineIndexesLevel)
-      return base::kNoOffset;
-  }
-  return log.promoted_at();
 }
 
 void tell_producer(links::PartitionReport& told, const storage::Log& log, base::ProducerId id) {
@@ -325,7 +314,7 @@ void LoopLinks::end_transactions(broker::Partition& partition, base::Offset fork
   ASSERT(partition.is_leader());
   ASSERT(partition.log()->prepared());
   const logstate::ProducerState& producers = partition.log()->producers();
-  const base::Offset promotion = promotion_known_to_all(*replicas_->image(), *partition.log());
+  const base::Offset promotion = partition.log()->promoted_at();
   if (!needs_promotion_markers(producers, promotion, forked_at)) return;
   const base::Timestamp now = loop().wall_now();
   const base::Offset end = partition.log()->end_offset();
@@ -377,7 +366,7 @@ rt::Task<std::vector<links::PartitionReport>> LoopLinks::report(std::vector<base
       told.high_watermark = replica.high_watermark();
       told.open_transactions = static_cast<std::int32_t>(producers.open_transactions().size());
       told.has_producers = needs_promotion_markers(
-          producers, promotion_known_to_all(*image, *partition->log()),
+          producers, partition->log()->promoted_at(),
           links::offset_at(topic.stored().history.forked_at, index_of(led)));
       if (producer != base::kNoProducerId) tell_producer(told, *partition->log(), producer);
       const replica::MissingStart missing = partition->recovery().keeper.missing_start();

@@ -113,8 +113,8 @@ class MirrorSink final : public Sink {
     return has_hole ? note.owed_from : base::Offset(0);
   }
 
-  // Records of a later term need its epochs here too, which the link's manager asks for. One of an
-  // older release never does, and the copy matters more.
+  // Records of a later term need its epochs here too, which the link's manager asks for. The
+  // manager may be held up, and then the copy matters more.
   bool awaits_term(const links::Batches& batches) {
     constexpr base::Duration kTermWaitMax = std::chrono::seconds(15);
     if (batches.empty() || context_->is_local()) return false;

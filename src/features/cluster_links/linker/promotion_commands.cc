@@ -13,6 +13,7 @@
 #include "linker/link_pattern.h"
 #include "linker/switchover_waits.h"
 #include "links/promotion_record.h"
+#include "links/source_release.h"
 #include "links/start_plan.h"
 #include "links/stored_cut.h"
 #include "links/succession.h"
@@ -174,6 +175,10 @@ rt::Task<client::ClientResult<SourceSight>> see_source(client::Cluster* source,
   sight.source.is_moldau = channel->common_version(wire::ApiKey::kVisitSource, 0, 0).has_value();
   std::vector<base::TopicName> names;
   for (const auto& topic : visit.topics) names.push_back(topic.name);
+  if (const std::string why = links::old_source_refusal(channel->api_versions()); !why.empty()) {
+    for (const base::TopicName& name : names) sight.source.topics[name].refusal = why;
+    co_return sight;
+  }
   rt::Loop& loop = source->loop();
   rt::CallAll<client::ClientResult<void>> calls(loop);
   calls.add(loop, see_topics(&loop, channel.get(), std::move(pattern), &sight.source));

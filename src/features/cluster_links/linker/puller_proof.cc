@@ -315,7 +315,7 @@ rt::Task<std::string> Puller::check_rollbacks(client::Channel* channel,
       co_return "The source does not respond: " + told.error().message;
     }
     for (std::size_t i = 0; i < pasts.size(); ++i) {
-      // Apache Kafka and releases before 0.11.0 tell nothing.
+      // Apache Kafka tells nothing.
       if (told && told->pasts.size() == pasts.size()) {
         pasts[i].verdict = links::SourcePast{told->pasts[i].verdict};
         pasts[i].now = links::EpochWitness::of(told->pasts[i].leader_epoch.value(),

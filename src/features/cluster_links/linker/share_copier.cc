@@ -73,8 +73,6 @@ std::string share_refusal_text(wire::ErrorCode error) {
     case wire::ErrorCode::kGroupIdNotFound:
       return "a group of another kind has its name. Delete that one, or change the link's "
              "--groups.";
-    case wire::ErrorCode::kNonEmptyGroup:
-      return "it has members, and its coordinator is older than 0.9.0. Stop the members.";
     default:
       return wire::to_string(error) + ".";
   }

@@ -13,7 +13,6 @@
 #include "links/plan.h"
 #include "links/settings_plan.h"
 #include "links/survey.h"
-#include "metadata/moldau_version.h"
 
 namespace moldau::broker {
 namespace {
@@ -26,7 +25,6 @@ class Surveyor {
   [[nodiscard]] std::int64_t stamp(links::VisitResponse answer) const {
     const std::string terms =
         std::string(allows(Operation::kAlterConfigs, answer.name) ? "alters " : "reads ") +
-        std::to_string(image_->feature_level(metadata::kMoldauVersionFeature)) + " " +
         gate_.client_region().value_or("");
     return links::stamp_of(std::move(answer), terms);
   }

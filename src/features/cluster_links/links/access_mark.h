@@ -41,9 +41,9 @@ struct MetadataPast {
   [[nodiscard]] SourcePast judge(std::string_view mark) const;
 };
 
-// The end of a source's metadata log according to DescribeQuorum. Links use it for Apache Kafka and
-// releases before 0.9.0, which send no position of their own. It reveals a rollback only until the
-// log has grown back to the stored end.
+// The end of a source's metadata log according to DescribeQuorum. Links use it for Apache Kafka,
+// which sends no position of its own. It reveals a rollback only until the log has grown back to
+// the stored end.
 struct QuorumReach {
   std::string cluster_id;
   base::LeaderEpoch epoch{0};

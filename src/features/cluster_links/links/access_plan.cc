@@ -251,7 +251,6 @@ Change access_change(const LinkSpec& link, const config::Values& ledger,
   Change change;
   change.of_link = true;
   change.name = link.name;
-  expect_setting(change, names::kCopiesAccess, "true");
   for (const std::string_view key : {names::kId, names::kSource, names::kCopy, names::kPaused}) {
     expect_setting(change, key, link.get(key));
   }

@@ -5,7 +5,6 @@
 #include <set>
 
 #include "base/result.h"
-#include "metadata/moldau_version.h"
 
 namespace moldau::links {
 namespace {
@@ -109,11 +108,6 @@ Change link_replacement(const LinkSpec& stored, const LinkSpec& wanted) {
         wire::link_setting::kMechanisms, wire::link_setting::kCopy}) {
     all.emplace(key, "");
   }
-  // No link stores this one, so a controller that predates encryption refuses the change.
-  if (wanted.settings.contains(wire::link_setting::kEncrypted)) {
-    expect_setting(change, metadata::kMoldauVersionFeature,
-                   std::to_string(metadata::kEncryptedLinksLevel));
-  }
   for (const auto& [key, value] : all) {
     expect_setting(change, key, stored.get(key));
     const bool stays = wanted.settings.contains(key);
@@ -121,17 +115,6 @@ Change link_replacement(const LinkSpec& stored, const LinkSpec& wanted) {
     set(change, key, stays ? std::optional(wanted.get(key)) : std::nullopt);
   }
   return change;
-}
-
-std::string older_broker_refusal(const metadata::Image& image, std::string_view what) {
-  for (const auto& [id, broker] : image.brokers()) {
-    const auto served = broker.features.find(metadata::kMoldauVersionFeature);
-    if (served != broker.features.end() && served->second.max >= metadata::kPromotionHistoryLevel)
-      continue;
-    return std::string(what) + " needs release 0.4.0 on every broker, and broker " +
-           std::to_string(id.value()) + " runs an older one. Upgrade it, or unregister it.";
-  }
-  return "";
 }
 
 }  // namespace moldau::links

@@ -26,8 +26,4 @@ namespace moldau::links {
 // equals `stored`, so one of two concurrent commands cannot overwrite the other.
 [[nodiscard]] Change link_replacement(const LinkSpec& stored, const LinkSpec& wanted);
 
-// Returns an error message that the operation `what` needs an upgrade, if some broker runs a
-// release before 0.4.0. Otherwise it returns an empty string.
-[[nodiscard]] std::string older_broker_refusal(const metadata::Image& image, std::string_view what);
-
 }  // namespace moldau::links

@@ -17,7 +17,7 @@
 namespace moldau::links {
 
 // Returns, for each partition, how far the link has merged `peer`, the topic in the other cluster.
-// A broker of an older release advances only the offsets in Peer::checkpoint. The result then has
+// An older release may have stored only the offsets in Peer::checkpoint. The result then has
 // just that offset and Checkpoint::rejoins.
 [[nodiscard]] std::vector<Checkpoint> checkpoints_of(const LocalTopic& topic, const Peer& peer);
 

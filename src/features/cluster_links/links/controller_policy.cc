@@ -88,7 +88,7 @@ std::optional<config::DeletionNote> note_of_deletion(const LocalTopic& topic) {
 void note_deletions(const metadata::Image& image, const std::vector<LocalTopic>& deleted,
                     StoredKeys& keys) {
   constexpr std::int8_t kType = config::kDeletionResourceType;
-  if (deleted.empty() || !stores_promotion_history(image)) return;
+  if (deleted.empty()) return;
   const std::vector<NamedNote> stored = stored_deletions(image);
   std::int64_t number = stored.empty() ? 0 : stored.front().note.number;
   std::size_t kept = 0;
@@ -212,7 +212,7 @@ class ControllerPolicy final : public controller::LinkPolicy {
       add_term_epochs(image.configs(metadata::ResourceType::kTopic, change.name), change);
       return std::nullopt;
     }
-    // No link stores these, so a controller that predates such a change refuses it.
+    // Brokers of 0.21.0 expect these two, although no link stores them.
     std::erase_if(change.expected, [](const auto& expected) {
       return expected.name == metadata::kMoldauVersionFeature ||
              expected.name == wire::link_setting::kCopiesAccess;
@@ -250,22 +250,6 @@ class ControllerPolicy final : public controller::LinkPolicy {
     note_deletions(image, deleted, notes);
     note_deleted_mirrors(image, deleted, notes);
     return notes;
-  }
-
-  [[nodiscard]] Notes removals_for_level(const metadata::Image& image,
-                                         std::int16_t level) const override {
-    Notes removals;
-    if (level >= metadata::kPromotionHistoryLevel) return removals;
-    for (const auto& [resource, values] : image.configs()) {
-      const std::int8_t type = std::to_underlying(resource.type);
-      for (const auto& [key, value] : *values) {
-        if (type == config::kDeletionResourceType ||
-            (type == kOfTopic && key.starts_with(config::kLineageKeyPrefix))) {
-          removals.push_back(stored_key(type, resource.name, key));
-        }
-      }
-    }
-    return removals;
   }
 
   // A fork of a linked topic notes whose records it has.

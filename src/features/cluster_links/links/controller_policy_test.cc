@@ -13,10 +13,7 @@ namespace {
 
 class StoredLinks : public testing::Test {
  protected:
-  StoredLinks() {
-    set_level(metadata::kPromotionHistoryLevel);
-    store(config::kLinkResourceType, "eu", {{"id", "x"}});
-  }
+  StoredLinks() { store(config::kLinkResourceType, "eu", {{"id", "x"}}); }
 
   void apply(wire::MetadataRecord record) {
     metadata::Delta delta(image_);
@@ -28,12 +25,6 @@ class StoredLinks : public testing::Test {
       apply(wire::ConfigRecord{
           .resource_type = type, .resource_name = name, .name = key, .value = value});
     }
-  }
-  void set_level(std::int16_t level) {
-    for (const auto& removal : controller_policy().removals_for_level(image_, level))
-      apply(removal);
-    apply(wire::FeatureLevelRecord{.name = std::string(metadata::kMoldauVersionFeature),
-                                   .feature_level = level});
   }
   base::TopicId create(const std::string& name, const config::Values& settings) {
     const base::TopicId id(base::Uuid{.msb = 1, .lsb = ++topics_});
@@ -58,14 +49,9 @@ class StoredLinks : public testing::Test {
                               {"moldau.link.lineage.terms", "1|a;uk;0;|b/1;us;1;5|c/1;eu;2;9"}};
 };
 
-TEST_F(StoredLinks, ADeletionNotesAllTermsWhileTheLevelKeepsLineages) {
+TEST_F(StoredLinks, ADeletionNotesAllTerms) {
   create_and_delete("t", promoted_);
   EXPECT_EQ(deletions_of(image_, "t").at(0).value(), "1;c/1;a,b/1");
-  create("kept", promoted_);
-  set_level(2);
-  create_and_delete("t", promoted_);
-  EXPECT_TRUE(deletions_of(image_, "t").empty());
-  EXPECT_EQ(image_.configs(metadata::ResourceType::kTopic, "kept").size(), 2U);
 }
 
 TEST_F(StoredLinks, TheNewestNotesOfDeletionsStay) {
@@ -90,6 +76,16 @@ TEST_F(StoredLinks, ALinkKeepsTheNamesOfItsNewestDeletedMirrors) {
     create_and_delete(std::string(240, 'n') + std::to_string(i), mirror_);
   EXPECT_EQ(deleted_mirrors(image_, "eu").size(), kDeletedMirrorsBytesMax / 244);
   EXPECT_TRUE(deleted_mirrors(image_, "eu").back().ends_with("299"));
+}
+
+TEST_F(StoredLinks, TakeTheChangesOfABrokerOfTheLastRelease) {
+  Change change{.of_link = true, .name = "eu"};
+  expect_setting(change, metadata::kMoldauVersionFeature, "2");
+  expect_setting(change, "copies.access", "true");
+  expect_setting(change, "id", "x");
+  EXPECT_FALSE(controller_policy().complete(image_, change).has_value());
+  ASSERT_EQ(change.expected.size(), 1U);
+  EXPECT_EQ(change.expected.front().name, "id");
 }
 
 TEST_F(StoredLinks, AreLimited) {

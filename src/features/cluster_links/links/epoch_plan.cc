@@ -94,16 +94,11 @@ void follow_epochs(Plan& plan, const Situation& situation, const LocalTopic& mir
 }
 
 std::optional<Change> epochs_alone(Change refused) {
-  if (refused.leader_epochs.empty() || refused.topic_id.is_zero() || changes_only_epochs(refused)) {
-    return std::nullopt;
-  }
+  const bool has_more = !refused.settings.empty() || refused.partitions != 0;
+  if (refused.leader_epochs.empty() || refused.topic_id.is_zero() || !has_more) return std::nullopt;
   refused.settings.clear();
   refused.partitions = 0;
   return refused;
-}
-
-bool changes_only_epochs(const Change& change) {
-  return !change.leader_epochs.empty() && change.settings.empty() && change.partitions == 0;
 }
 
 }  // namespace moldau::links

@@ -28,8 +28,5 @@ void follow_epochs(Plan& plan, const Situation& situation, const LocalTopic& mir
 // Reduces a change that the controller has rejected to its leader epochs, so that an invalid
 // setting does not block them. Returns std::nullopt if such a retry would be pointless.
 [[nodiscard]] std::optional<Change> epochs_alone(Change refused);
-// Reports whether the change sets leader epochs and nothing else. A controller before 0.9.0 accepts
-// such a change but stores nothing, so it must not count as progress.
-[[nodiscard]] bool changes_only_epochs(const Change& change);
 
 }  // namespace moldau::links

@@ -25,8 +25,7 @@ struct OffsetHere {
   GroupOffset committed;
   // True if the commit has a leader epoch. The commits that a link makes have none.
   bool has_epoch = false;
-  // When the offset was committed, and whether by a link. A coordinator of release 0.3.0 does not
-  // report this.
+  // When the offset was committed, and whether by a link. Only a read that asks for it has this.
   std::optional<wire::OffsetOrigin> origin;
 };
 

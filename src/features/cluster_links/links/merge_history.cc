@@ -117,7 +117,7 @@ void drop_notes_of_former_peers(TopicState& next) {
   std::erase_if(next.merge.shared_origins, is_gone);
 }
 
-// Releases before 0.9.0 note nothing in a fork, so only their batches tell what two forks share.
+// Releases before 0.9.0 noted nothing in a fork, so only their batches tell what two forks share.
 void note_unknown_fork(TopicState& next, const LocalTopic& local, const SourceTopic& source) {
   const auto epoch = base::parse_integer(config::text_at(source.linked, kForkEpochKey));
   if (epoch && local.settings().contains(kForkEpochKey) &&
@@ -271,12 +271,8 @@ std::optional<std::string> history_refusal(const Situation& situation, const Lin
   }
   if (local_succeeds && !local.stored().merge.imported) {
     return "The topic is a promoted mirror of a region that merged with the source, and its "
-           "promotion has not noted what it has from there: that needs moldau.version 3. Keep it "
-           "with moldau topic fork, and replace it with an empty topic.";
-  }
-  if (source_succeeds && !stores_promotion_history(*situation.image)) {
-    return "The source is a promoted mirror of a region that was merged here. To go on where that "
-           "merge ended, run: moldau cluster features upgrade moldau.version=3";
+           "promotion has not noted what it has from there. Keep it with moldau topic fork, and "
+           "replace it with an empty topic.";
   }
   for (const Term& term : holdings.theirs().terms()) {
     const Peer* peer = holdings.peer_of(term);
@@ -312,7 +308,6 @@ bool claim_former_terms(TopicState& next, const SourceTopic& source, const Holdi
 
 void note_imports(TopicState& next, const Situation& situation, const LocalTopic& topic,
                   const std::vector<const PartitionReport*>& reports) {
-  if (!stores_promotion_history(*situation.image)) return;
   const PromotionHistory lineage = promotion_history_of(situation, topic);
   // Of the time before the last promotion only the source could have told.
   const bool known =
@@ -349,8 +344,7 @@ std::expected<Offsets, Plan> first_checkpoint(TopicState& next, const Situation&
   }
   const bool known = checkpoint.size() == local.partitions();
   while (!checkpoint.empty() && checkpoint.back() == base::Offset(0)) checkpoint.pop_back();
-  if (!known || !can_store(checkpoint) ||
-      (stores_promotion_history(*situation.image) && !claim_former_terms(next, source, holdings))) {
+  if (!known || !can_store(checkpoint) || !claim_former_terms(next, source, holdings)) {
     return no_merge(
         "The topics have a part of their history in common, and too many partitions or terms to "
         "note where it ends. Replace the promoted one with an empty topic.");

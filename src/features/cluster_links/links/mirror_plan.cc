@@ -214,8 +214,8 @@ Plan compare_with_writer(const Situation& situation, const LinkSpec& link, const
   if (verdict.action == Action::kFailBack) return give_way(situation, link, local, source, verdict);
   if (verdict.rivals) {
     return two_writers(
-        "it was promoted here and at the source, both below moldau.version 3, so nothing tells "
-        "which is later. Keep one with moldau topic fork, and delete it.");
+        "it was promoted here and at the source, and neither promotion has noted its time, so "
+        "nothing tells which is later. Keep one with moldau topic fork, and delete it.");
   }
   if (!deletion_refusal(*situation.image, link, source).empty() ||
       (!source.state.in<Open>() && theirs.last().writer == situation.cluster_id)) {

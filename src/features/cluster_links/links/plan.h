@@ -61,7 +61,7 @@ struct SourceTopic {
   // The log start offsets, which are fetched once a switchover knows `ends`.
   Offsets log_starts;
   std::string cluster_id;
-  // The leader epoch of each partition. Only Moldau 0.9.0 and later sends them.
+  // The leader epoch of each partition. Only a Moldau source sends them.
   std::vector<base::LeaderEpoch> leader_epochs;
 
   [[nodiscard]] bool compacted() const;

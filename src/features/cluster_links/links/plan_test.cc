@@ -15,7 +15,6 @@
 #include "links/stops.h"
 #include "links/succession.h"
 #include "metadata/delta.h"
-#include "metadata/moldau_version.h"
 #include "wire/chained_mirror.h"
 #include "wire/link_commands.h"
 
@@ -44,8 +43,6 @@ class LinkPlan : public testing::Test {
     partition.replicas = partition.isr = {partition.leader};
     partition.leader_epoch = base::LeaderEpoch(3);
     add(partition);
-    add(wire::FeatureLevelRecord{.name = std::string(metadata::kMoldauVersionFeature),
-                                 .feature_level = metadata::kPromotionHistoryLevel});
   }
 
   void add(wire::MetadataRecord record) {
@@ -91,7 +88,7 @@ class LinkPlan : public testing::Test {
   void promote_source(const base::TopicId& former, const Offsets& starts) {
     PromotionHistory(Term{.id = former.to_string(), .writer = "former"})
         .followed_by({.id = source_.id.to_string() + "/3", .starts = starts})
-        .store(source_.state, true);
+        .store(source_.state);
     for (const auto& [key, value] : settings_of(source_.state)) source_.linked[key] = value;
   }
   void set_at_source(std::string_view key, std::string value) {
@@ -292,11 +289,16 @@ TEST_F(LinkPlan, AWriterGivesWayNeitherToACopyNorToARevokedSwitchover) {
   EXPECT_FALSE(gives_way());
 }
 
-TEST_F(LinkPlan, ACopyHidesItsLineageFromASparedWriterOfAnOlderRelease) {
+TEST_F(LinkPlan, ACopyRefusesOnlyALinkThatDoesNotKnowSparedTerms) {
   put(config::kLinkParentKey, source_.id.to_string());
   EXPECT_TRUE(plan_visit(local(), false, {}, {.copy_id = source_.id}).has_value());
   put(texts::kSparedKey, source_.id.to_string());
-  EXPECT_FALSE(plan_visit(local(), false, {}, {.copy_id = source_.id}).has_value());
+  const auto refused = plan_visit(local(), false, {}, {.copy_id = source_.id});
+  ASSERT_FALSE(refused.has_value());
+  EXPECT_TRUE(refused.error().contains("Upgrade the link's cluster to release 0.21.0"));
+  EXPECT_TRUE(plan_visit(local(), false, {}, {.copy_id = id_numbered(77)}).has_value())
+      << "a mirror that has never written the topic";
+  EXPECT_TRUE(plan_visit(local(), false, {}, {.copy_id = source_.id, .fence = -1}).has_value());
   EXPECT_TRUE(
       plan_visit(local(), false, {}, {.copy_id = source_.id, .reads_spared = true}).has_value());
 }
@@ -556,7 +558,7 @@ TEST_F(LinkPlan, AMirrorThatCannotTakeAHoldDoesNotTakeTheRetentionThatItLifts) {
   make_mirror(LinkState::kMirror);
   source_.settings = {
       {"moldau.retention.holds", "case-1"}, {"retention.ms", "9"}, {"max.message.bytes", "77"}};
-  // A cluster with an older node refuses each change that has the hold.
+  // The controller refuses each change that has the hold.
   std::vector<Change> changes = mirror().changes;
   while (!changes.empty()) {
     const Change change = changes.back();

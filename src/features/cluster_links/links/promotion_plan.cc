@@ -47,9 +47,8 @@ Change note_boundary(const Situation& situation, const LocalTopic& topic,
   }
   TopicState next = topic.next_step(Closing{.ends = ends});
   next.history.aborted = open;
-  // An old leader tells no log start offset.
-  const bool knows_starts = std::ranges::count(starts, base::kNoOffset) == 0 && can_store(starts);
-  next.history.log_starts = knows_starts ? Inherited{topic.term(), std::move(starts)} : Inherited();
+  next.history.log_starts =
+      can_store(starts) ? Inherited{topic.term(), std::move(starts)} : Inherited();
   const std::optional<TopicCut> cut = cut_of(*situation.image, topic);
   next.history.committers = cut ? cut->committers : "";
   next.history.tails.clear();
@@ -165,7 +164,7 @@ std::vector<Change> end_truncation(const LocalTopic& topic, const LeaderReports&
   return {std::move(change)};
 }
 
-// A failover stays in this phase for its tails: an older node would end Rewinding as a mirror.
+// A failover stays in this phase for its tails, because Rewinding ends as a mirror.
 std::vector<Change> seal_at_cut(const Situation& situation, const LocalTopic& topic,
                                 const LeaderReports& reports) {
   using enum Trim::Stage;

@@ -62,7 +62,7 @@ void record_promotion(Change& change, const LocalTopic& topic, wire::LinkCommand
                             .groups_left = static_cast<std::int32_t>(groups_left),
                             .damaged = damaged,
                             .saw_all_groups = saw_all_groups};
-  // A manager of release 0.13.0 leaves it there when a copy fails back.
+  // Release 0.13.0 may have left it there when a copy failed back.
   std::erase(next.history.spared, topic.term());
   next.history.trim = {};
   next.history.tails.clear();

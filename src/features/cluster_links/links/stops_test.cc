@@ -10,7 +10,6 @@
 #include "links/state_test.h"
 #include "links/succession.h"
 #include "metadata/delta.h"
-#include "metadata/moldau_version.h"
 
 namespace moldau::links {
 namespace {
@@ -141,8 +140,6 @@ TEST_F(LinkStops, ASkipEndsOnlyAGapAndOldRangesAreCounted) {
 }
 
 TEST_F(LinkStops, AFormerWriterSavesAllThatItTookSinceItLostRecords) {
-  add(wire::FeatureLevelRecord{.name = std::string(metadata::kMoldauVersionFeature),
-                               .feature_level = metadata::kPromotionHistoryLevel});
   make_mirror();
   put(config::kLinkTermKey, source_.to_string());
   keep(0, {.stop = stop_between(StopKind::kLost, 10, 60)});
@@ -161,13 +158,11 @@ TEST_F(LinkStops, AFormerWriterSavesAllThatItTookSinceItLostRecords) {
 
 TEST_F(LinkStops, ProducersAreJudgedByTheOwnClockIfTheFormerWritersIsAhead) {
   using base::Timestamp;
-  add(wire::FeatureLevelRecord{.name = std::string(metadata::kMoldauVersionFeature),
-                               .feature_level = metadata::kPromotionHistoryLevel});
   make_mirror();
   TopicState next = local().stored();
   PromotionHistory(Term{.id = id_.to_string()})
       .followed_by({.id = source_.to_string() + "/1", .began = Timestamp(900)})
-      .store(next, true);
+      .store(next);
   next.history.promotion = {.term = next.history.term};
   store(local().change_to(next));
   store(forced_step(local(), LinkState::kClosing));
@@ -185,7 +180,7 @@ TEST_F(LinkStops, AMirrorThatRejoinsDoesNotFenceItsSource) {
   TopicState next = local().stored();
   PromotionHistory(Term{.id = source_.to_string()})
       .followed_by({.id = id_.to_string() + "/1"})
-      .store(next, true);
+      .store(next);
   store(local().change_to(next));
   const auto told = [&](LinkState state) {
     store(forced_step(local(), state));
@@ -278,8 +273,6 @@ TEST_F(LinkStops, ATableThatRejoinsWithoutACommonBatchSavesAll) {
 }
 
 TEST_F(LinkStops, AMergeRejoinsAPromotedMirrorBehindWhatItHadFromTheFormerWriter) {
-  add(wire::FeatureLevelRecord{.name = std::string(metadata::kMoldauVersionFeature),
-                               .feature_level = metadata::kPromotionHistoryLevel});
   const Peer former{.link = "lost",
                     .cluster_id = "l",
                     .topic_id = base::TopicId(base::Uuid{.msb = 8, .lsb = 3}),
@@ -292,7 +285,7 @@ TEST_F(LinkStops, AMergeRejoinsAPromotedMirrorBehindWhatItHadFromTheFormerWriter
   };
   const auto round = [&](const PromotionHistory& lineage) {
     SourceTopic source{.name = base::TopicName("bets"), .id = source_, .cluster_id = "c"};
-    lineage.store(source.state, true);
+    lineage.store(source.state);
     wire::ReportLinksResponse response;
     for (const int index : {0, 1}) {
       response.partitions.push_back({.topic_id = id_,
@@ -333,7 +326,7 @@ TEST_F(LinkStops, OnlySkipsOutliveFailingBack) {
   SourceTopic source{.name = base::TopicName("bets"), .id = source_};
   PromotionHistory(Term{.id = id_.to_string()})
       .followed_by({.id = "next", .starts = {Offset(9)}})
-      .store(source.state, true);
+      .store(source.state);
   store(plan_mirror({.image = &delta_.image()}, {.name = "eu"}, source).changes.at(0));
   store(forced_step(local(), LinkState::kMirror));
   EXPECT_EQ(note(0), CopyNote{.skips = skips});

@@ -67,7 +67,6 @@ void take_chain(TopicState& next, const Situation& situation, const LocalTopic* 
   if (fenced && (local == nullptr || fenced->by.copy_id != local->id() ||
                  fenced->by.cluster_id != situation.cluster_id))
     next.mirror.moved_to = fenced->by.cluster_id;
-  if (!stores_promotion_history(*situation.image)) return;
   next.mirror.chain = chain_behind(source);
   // In a circle the chain would grow for ever.
   if (local != nullptr)
@@ -80,8 +79,7 @@ void take_promotion_history(TopicState& next, const Situation& situation, const 
                             const SourceTopic& source) {
   PromotionHistory lineage = promotion_history_of(source);
   if (local != nullptr) lineage = lineage.completed_by(promotion_history_of(situation, *local));
-  const bool whole = stores_promotion_history(*situation.image);
-  lineage.store(next, whole);
+  lineage.store(next);
   next.history.lifted = source.state.history.lifted;
   next.history.forked_ids = source.state.history.forked_ids;
   next.history.forked_peers = source.state.history.forked_peers;
@@ -89,29 +87,28 @@ void take_promotion_history(TopicState& next, const Situation& situation, const 
     next.history.forked_at = source.state.history.forked_at;
   if (next.conflicts_of.empty()) next.conflicts_of = source.state.conflicts_of;
   take_disputes(next, source.state);
-  if (whole) next.merge.imported = source.state.merge.imported;
+  next.merge.imported = source.state.merge.imported;
 }
 
 void note_new_term(TopicState& next, const Situation& situation, const LocalTopic& topic) {
-  const bool whole = stores_promotion_history(*situation.image);
   const Offsets& ends = std::get<Closing>(topic.stored().phase).ends;
   Offsets starts = ends;
   // A source that has lost records has written others at their offsets. When it fails back it has
   // to save those too, or a table that is copied afresh would lose them.
   const std::vector<StoredNote> notes = notes_of(topic, topic.link());
-  for (std::size_t i = 0; whole && i < std::min(starts.size(), notes.size()); ++i) {
+  for (std::size_t i = 0; i < std::min(starts.size(), notes.size()); ++i) {
     const std::optional<Stop>& stop = notes[i].note.stop;
     if (stop && is_loss(stop->kind)) starts[i] = std::min(starts[i], stop->from.end);
   }
   const PromotionHistory before = promotion_history_of(situation, topic);
-  if (whole && next.history.promotion && before.last().began >= situation.now)
+  if (next.history.promotion && before.last().began >= situation.now)
     next.history.promotion->own_time = situation.now;
   before
       .followed_by({.id = topic.id().to_string() + "/" + std::to_string(topic.step()),
                     .writer = situation.cluster_id,
                     .began = situation.now,
                     .starts = std::move(starts)})
-      .store(next, whole);
+      .store(next);
   note_disputes(next, topic, topic.link());
   // They go on telling where the mirror ended.
   next.history.ends = ends;
@@ -121,7 +118,6 @@ void note_new_term(TopicState& next, const Situation& situation, const LocalTopi
 
 void note_rewind(TopicState& next, const Situation& situation, const LocalTopic& topic) {
   next.history.rewound_epoch = std::ranges::max(leader_epochs_of(topic)).value();
-  if (!stores_promotion_history(*situation.image)) return;
   next.history.rewound = promotion_history_of(situation, topic).last().id;
 }
 

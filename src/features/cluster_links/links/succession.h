@@ -17,8 +17,8 @@ namespace moldau::links {
 // The most topics that are tracked in a chain of mirrors, between a mirror and the topic that
 // clients write. A longer cycle of mirrors is not detected.
 inline constexpr std::size_t kChainLengthMax = 32;
-// The prefix of every message which says that two clusters write a topic. It must not change,
-// because a source that rejects a VisitSource request for this reason gives no other sign of it.
+// The prefix of every message which says that two clusters write a topic. The description of a link
+// finds such topics by it.
 inline constexpr const char* kTwoWriters = "The topic has two writers: ";
 
 [[nodiscard]] PromotionHistory promotion_history_of(const Situation& situation,

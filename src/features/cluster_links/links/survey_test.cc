@@ -72,7 +72,7 @@ bool is_recalled(const VisitMemory::Question& question, const VisitResponse& ans
 TEST(VisitMemory, KeepsOnlyWhatARepeatedVisitWouldTellAgain) {
   VisitMemory::Question question{.stamp = 3};
   VisitResponse answer;
-  EXPECT_FALSE(is_recalled(question, answer)) << "release 0.3.0 has responded";
+  EXPECT_FALSE(is_recalled(question, answer)) << "the response has no stamp";
   answer.stamp = 5;
   EXPECT_FALSE(is_recalled(question, answer)) << "the visit has changed the topic";
   answer.stamp = 3;

@@ -42,7 +42,7 @@ void read_as_state(const config::Values& settings) {
   if (state.unreadable.empty()) ASSERT(links::read_state(links::settings_of(state)) == state);
   // A mirror stores the lineage of its source.
   links::TopicState mirror;
-  links::PromotionHistory::of({}, state, "c").followed_by({.id = "next"}).store(mirror, true);
+  links::PromotionHistory::of({}, state, "c").followed_by({.id = "next"}).store(mirror);
   ASSERT(links::read_state(links::settings_of(mirror)).unreadable.empty());
 }
 

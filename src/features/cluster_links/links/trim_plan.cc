@@ -55,9 +55,7 @@ std::optional<TopicState> with_tails_found(const Situation& situation, const Loc
   next.history.trim = {};
   next.history.tails.clear();
   const std::optional<TopicCut> cut = cut_of(*situation.image, topic);
-  const auto is_old = [](const auto* report) { return report->commits_end == base::kNoOffset; };
-  if (!cut || cut->kind == CutKind::kProvisional || std::ranges::any_of(reports, is_old))
-    return next;
+  if (!cut || cut->kind == CutKind::kProvisional) return next;
   next.history.trim.whole = fits_other_mirrors(*situation.image, topic, *cut);
   for (std::size_t i = 0; i < reports.size(); ++i) {
     const PartitionReport& report = *reports[i];

@@ -1,5 +1,7 @@
 // A source's side of a link: it notes who copies a topic, and fences the topic for a switchover.
+#include <algorithm>
 #include <limits>
+#include <span>
 #include <utility>
 
 #include "link_state/promotion_history.h"
@@ -89,14 +91,13 @@ std::optional<Change> fence_if_replaced(const LocalTopic& topic, const Visitor& 
   return topic.step_to(Fenced{fence});
 }
 
-// A link of release 0.13.0 does not read which terms are spared. It would fail back if it were told
-// the lineage.
-bool is_spared_writer(const LocalTopic& topic, const wire::VisitSourceRequest::Topic& asked) {
-  const std::optional<PromotionHistory> theirs = PromotionHistory::parse(asked.lineage);
-  const Term last = theirs ? theirs->last() : Term{.id = asked.copy_id.to_string()};
+// A link that does not know spared terms would take a promoted copy for its topic's new writer, and
+// fail back to it. A link whose topic has become a mirror names a fence, and not what it knows.
+bool would_misread_spared(const LocalTopic& topic, const wire::VisitSourceRequest::Topic& asked) {
+  if (asked.reads_spared || asked.copies || asked.fence != 0) return false;
   const PromotionHistory own = PromotionHistory::of(topic.id(), topic.stored(), "");
-  return last.topic_id() == asked.copy_id &&
-         own.place_of(last.id).value_or(SIZE_MAX) < own.first_replaced();
+  const auto spared = std::span(own.terms()).first(own.first_replaced());
+  return std::ranges::count(spared, asked.copy_id, &Term::topic_id) > 0;
 }
 
 }  // namespace
@@ -124,8 +125,10 @@ std::string fence_refusal(std::string_view name, const TopicState& state,
 VisitPlanned plan_visit(const LocalTopic& topic, bool compacted, const Visitor& visitor,
                         const wire::VisitSourceRequest::Topic& asked) {
   const config::LinkReader& reader = visitor.reader;
-  if (!asked.copies && !reader.merges && !asked.reads_spared && is_spared_writer(topic, asked)) {
-    return std::unexpected(kTwoWriters + spared_text("at the source"));
+  if (!reader.merges && would_misread_spared(topic, asked)) {
+    return std::unexpected(
+        "The source's topic is a promoted copy, to which this link would fail back by mistake. "
+        "Upgrade the link's cluster to release 0.21.0 or later.");
   }
   if (!asked.copies) return fence_if_replaced(topic, visitor, asked);
   // The mirror sees that in the response, and gives up.
