@@ -66,7 +66,7 @@ boost::json::object with_remarks(boost::json::object document, const Claims& cla
   return document;
 }
 
-// On stderr, also with --json: a script that reads only the fields of 0.3.0 must not hide them.
+// On stderr, also with --json: a script that does not read these fields must not hide them.
 template <class Claims>
 void warn_of_remarks(const Claims& claims) {
   for (const client::TopicRemark& one : claims.topics_left_out) {

@@ -119,7 +119,7 @@ std::optional<TopicCut> read_topic_cut(const CutPlace& place, const std::string&
 }
 
 void write_topic_cut(config::Values& values, const std::string& stem, const TopicCut& cut) {
-  // Release 0.9.0 would claim that a complete cut fits those of the other topics.
+  // The frozen format stores a cut that stays behind as a provisional one with a time.
   const CutKind kind = cut.stays_at ? CutKind::kProvisional : cut.kind;
   values[stem + "/"] = std::to_string(std::to_underlying(kind)) + ";" + cut.id.to_string() + ";" +
                        std::to_string(cut.since.value()) + (cut.has_commits ? ";1;" : ";0;") +
