@@ -123,7 +123,7 @@ rt::Task<base::Duration> list_access(client::Cluster* source, SourceAccesses* kn
           source, wire::DescribeClientQuotasRequest(), "describe-configs", &bytes);
     } else {
       access = unknown_access(
-          "Apache Kafka does not give its users' credentials. Create the users here, and "
+          "Only Moldau gives its users' credentials. Create the users here, and "
           "take users out of --copy with moldau link alter.");
     }
   }
