@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/base64.h"
+#include "base/text.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/profiles.h"
 #include "cmd/moldau/common/text_escape.h"
@@ -169,7 +170,7 @@ rt::Task<int> change_link(client::Cluster* cluster, const LinkOptions* options,
   }
   std::cout << done << " " << escaped(options->name) << "\n";
   if (!topics->empty() && !about_topics.empty()) {
-    std::cout << topics->size() << " topic(s) " << about_topics << "\n";
+    std::cout << base::counted(topics->size(), "topic") << " " << about_topics << "\n";
   }
   co_return kExitDone;
 }
@@ -198,7 +199,7 @@ rt::Task<int> resume_link(client::Cluster* cluster, const LinkOptions* options) 
 rt::Task<int> delete_link(client::Cluster* cluster, const LinkOptions* options) {
   co_return co_await change_link(
       cluster, options, options->request(wire::LinkCommand::kDelete), "deleted link",
-      "keep their records, and a new link resumes at their end offsets. "
+      "will keep all records, and a new link resumes at the end offsets. "
       "Mirrors stay read-only until: moldau link failover " +
           escaped(options->name) +
           "\nThat makes writable copies. To replace the source as the writer, add --take-over.");
@@ -218,11 +219,11 @@ rt::Task<int> forget_cluster(client::Cluster* cluster, const LinkOptions* option
   wire::ManageLinkRequest request = options->request(wire::LinkCommand::kForget);
   if (options->name == wire::kForgetUnreadable) {
     co_return co_await change_link(cluster, options, std::move(request), "forgot what was",
-                                   "had such settings, and go on without them.");
+                                   "had such settings, and will continue without them.");
   }
   co_return co_await change_link(
       cluster, options, std::move(request), "forgot cluster",
-      "had a copy there, and no longer wait for it.\n"
+      "had a copy there, and will no longer wait for it.\n"
       "Any that it had fenced take writes here again. If that cluster writes them too, they have "
       "two writers: see moldau link describe there.");
 }
@@ -234,12 +235,6 @@ rt::Task<int> undelete_topics(client::Cluster* cluster, const LinkOptions* optio
       "will be mirrored if the source has them. If no other cluster writes them, wait for a lag of "
       "0, and make them writable with: moldau link failover " +
           escaped(options->name) + " --topic TOPIC");
-}
-
-template <LinkTask kTask>
-[[clang::coro_wrapper]] rt::Task<int> link_task(client::Cluster& cluster,
-                                                const LinkOptions& options) {
-  return kTask(&cluster, &options);
 }
 
 struct LinkSubcommand {
@@ -258,11 +253,10 @@ struct LinkSubcommand {
   }
 };
 
-template <LinkTask kTask>
-LinkSubcommand add_link_command(CLI::App& link, Action& action, const char* name, const char* help,
-                                const char* footer) {
+LinkSubcommand add_link_command(CLI::App& link, Action& action, LinkTask task, const char* name,
+                                const char* help, const char* footer) {
   const auto options = std::make_shared<LinkOptions>();
-  CLI::App* command = add_client_command(link, name, help, options, &link_task<kTask>, action);
+  CLI::App* command = add_client_command(link, name, help, options, task, action);
   command->footer(footer);
   return {.command = command, .options = options};
 }
@@ -314,8 +308,8 @@ void add_link_settings(CLI::App& command, LinkOptions& options) {
 }
 
 void add_link_alter(CLI::App& link, Action& action) {
-  const LinkSubcommand alter = add_link_command<&alter_link>(
-      link, action, "alter", "Change a link's topics, credentials or limit",
+  const LinkSubcommand alter = add_link_command(
+      link, action, &alter_link, "alter", "Change a link's topics, credentials or limit",
       "What you do not name stays. With another source or other TLS settings, give the credentials "
       "again.\n\nExamples:\n"
       "  moldau link alter from-eu --topics 'orders|payments' --bytes-per-second 10MB\n"
@@ -326,8 +320,8 @@ void add_link_alter(CLI::App& link, Action& action) {
 }
 
 void add_link_create(CLI::App& link, Action& action) {
-  const LinkSubcommand create = add_link_command<&create_link>(
-      link, action, "create", "Have this cluster copy topics from another",
+  const LinkSubcommand create = add_link_command(
+      link, action, &create_link, "create", "Have this cluster copy topics from another",
       "Examples:\n"
       "  moldau link create from-kafka --source kafka-1:9092 --mode mirror --topics '.*'\n"
       "  moldau link create us --source us.example.com:9092 --mode merge --topics 'scores|chat'");
@@ -349,8 +343,8 @@ void add_link_create(CLI::App& link, Action& action) {
 }
 
 void add_link_verify(CLI::App& link, Action& action) {
-  const LinkSubcommand verify = add_link_command<&verify_link>(
-      link, action, "verify", "Compare mirrors and merged topics with their source",
+  const LinkSubcommand verify = add_link_command(
+      link, action, &verify_link, "verify", "Compare mirrors and merged topics with their source",
       "It reads all records of both sides, and fails at a difference.\n\n"
       "Example:\n  moldau link verify from-eu --topic orders");
   verify.takes_name();
@@ -358,13 +352,15 @@ void add_link_verify(CLI::App& link, Action& action) {
 }
 
 void add_link_encryption(CLI::App& link, Action& action) {
-  add_link_command<&encrypt_credentials>(
-      link, action, "encrypt", "Encrypt a link's credentials with the brokers' current key",
+  add_link_command(
+      link, action, &encrypt_credentials, "encrypt",
+      "Encrypt a link's credentials with the brokers' current key",
       "The key is the first one in moldau.links.key.file. Older records of the metadata log keep "
       "what they held.\n\nExample:\n  moldau link encrypt from-eu")
       .takes_name();
-  add_link_command<&decrypt_credentials>(
-      link, action, "decrypt", "Store a link's credentials without encryption",
+  add_link_command(
+      link, action, &decrypt_credentials, "decrypt",
+      "Store a link's credentials without encryption",
       "Run it for each encrypted link before you unset moldau.links.key.file. The credentials then "
       "lie unencrypted in the metadata log.\n\nExample:\n  moldau link decrypt from-eu")
       .takes_name();
@@ -372,9 +368,9 @@ void add_link_encryption(CLI::App& link, Action& action) {
 
 void add_link_resumptions(CLI::App& link, Action& action) {
   const LinkSubcommand resume =
-      add_link_command<&resume_link>(link, action, "resume", "Continue copying",
-                                     "Examples:\n  moldau link resume from-kafka\n"
-                                     "  moldau link resume from-kafka --skip-gap --topic orders");
+      add_link_command(link, action, &resume_link, "resume", "Continue copying",
+                       "Examples:\n  moldau link resume from-kafka\n"
+                       "  moldau link resume from-kafka --skip-gap --topic orders");
   resume.takes_name();
   CLI::Option* always = resume.command->add_flag(
       "--skip-lost", resume.options->flag,
@@ -387,8 +383,9 @@ void add_link_resumptions(CLI::App& link, Action& action) {
   resume.takes_topics();
   resume.command->get_option("--topic")->needs(once);
 
-  const LinkSubcommand rejoin = add_link_command<&rejoin_link>(
-      link, action, "rejoin", "Continue after the source has lost records that were copied",
+  const LinkSubcommand rejoin = add_link_command(
+      link, action, &rejoin_link, "rejoin",
+      "Continue after the source has lost records that were copied",
       "The link copies again from the offset at which the source diverged. A merged topic keeps "
       "the lost records, and a mirror moves them into TOPIC.diverged-N.\n\n"
       "Example:\n  moldau link rejoin from-eu --topic orders");
@@ -415,15 +412,13 @@ void add_link_promotions(CLI::App& link, Action& action) {
       "Moldau as a source is fenced. Stop the producers of Apache Kafka first.\n\n"
       "Example:\n  moldau link switchover from-kafka --topic orders");
   switchover.command->callback([options = switchover.options, &action] {
-    action = [options] {
-      return with_cluster<LinkOptions>(options->client, options.get(), &switch_over);
-    };
+    action = [options] { return with_cluster(*options, &switch_over); };
   });
 
-  const LinkSubcommand failover = add_link_command<&fail_over>(
-      link, action, "failover",
-      "Make mirrors writable without their source, and report the lost records",
-      "Example:\n  moldau link failover from-eu");
+  const LinkSubcommand failover =
+      add_link_command(link, action, &fail_over, "failover",
+                       "Make mirrors writable without their source, and report the lost records",
+                       "Example:\n  moldau link failover from-eu");
   failover.takes_name();
   failover.takes_topics();
   failover.command->add_flag(
@@ -433,8 +428,8 @@ void add_link_promotions(CLI::App& link, Action& action) {
                              "Replace the source as the writer although the link is deleted");
   failover.takes_wait("Seconds to wait for the failover");
 
-  const LinkSubcommand rehearsal = add_link_command<&rehearse>(
-      link, action, "rehearse", "Try applications on writable forks of the mirrors",
+  const LinkSubcommand rehearsal = add_link_command(
+      link, action, &rehearse, "rehearse", "Try applications on writable forks of the mirrors",
       "The forks and their groups are named __rehearsal.NAME. The link keeps copying.\n\n"
       "Examples:\n  moldau link rehearse from-eu\n  moldau link rehearse from-eu --end");
   rehearsal.takes_name();
@@ -465,35 +460,38 @@ void add_link(CLI::App& app, Action& action) {
   add_link_create(link, action);
   add_link_alter(link, action);
   const LinkSubcommand list =
-      add_link_command<&list_links>(link, action, "list", "List the links with their lag",
-                                    "Example:\n  moldau link list --watch");
+      add_link_command(link, action, &list_links, "list", "List the links with their lag",
+                       "Example:\n  moldau link list --watch");
   list.options->client.add_watch_to(*list.command);
-  const LinkSubcommand describe = add_link_command<&show_link>(
-      link, action, "describe", "Show a link's topics, their lag, and why one has stopped",
-      "Example:\n  moldau link describe from-kafka --partitions");
+  const LinkSubcommand describe =
+      add_link_command(link, action, &show_link, "describe",
+                       "Show a link's topics, their lag, and why one has stopped",
+                       "Example:\n  moldau link describe from-kafka --partitions");
   describe.takes_name();
   describe.options->client.add_watch_to(*describe.command);
   describe.command->add_flag("--partitions", describe.options->flag, "With each partition");
-  add_link_command<&pause_link>(link, action, "pause", "Stop copying for now",
-                                "Example:\n  moldau link pause from-kafka")
+  add_link_command(link, action, &pause_link, "pause", "Stop copying for now",
+                   "Example:\n  moldau link pause from-kafka")
       .takes_name();
   add_link_resumptions(link, action);
   add_link_verify(link, action);
   add_link_promotions(link, action);
   add_link_encryption(link, action);
-  add_link_command<&delete_link>(link, action, "delete", "Delete a link; its topics stay",
-                                 "Example:\n  moldau link delete from-kafka")
+  add_link_command(link, action, &delete_link, "delete", "Delete a link; its topics stay",
+                   "Example:\n  moldau link delete from-kafka")
       .takes_name();
-  const LinkSubcommand undelete = add_link_command<&undelete_topics>(
-      link, action, "undelete", "Copy a topic that was deleted here back from its mirror",
+  const LinkSubcommand undelete = add_link_command(
+      link, action, &undelete_topics, "undelete",
+      "Copy a topic that was deleted here back from its mirror",
       "No link brings such a topic back by itself. It returns as a read-only mirror.\n\n"
       "Example:\n  moldau link undelete from-us --topic orders");
   undelete.takes_name();
   undelete.command->add_option("--topic,-t", undelete.options->topics, "The topic; may be repeated")
       ->allow_extra_args(false)
       ->required();
-  const LinkSubcommand forget = add_link_command<&forget_cluster>(
-      link, action, "forget", "Tell this cluster that another one's copies are gone",
+  const LinkSubcommand forget = add_link_command(
+      link, action, &forget_cluster, "forget",
+      "Tell this cluster that another one's copies are gone",
       "Topics stop keeping tombstones for that cluster, and its fences are lifted.\n\n"
       "Example:\n  moldau link forget q1Sh-9_ISia_zwGINzRvyQ --topic orders");
   forget.command

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "client/admin.h"
 #include "client/group_admin.h"
 #include "client/link_admin.h"
@@ -180,9 +181,9 @@ rt::Task<int> rehearse(client::Cluster* cluster, const LinkOptions* options) {
     print_json(boost::json::object{
         {"link", options->name}, {"topics", work->topics}, {"groups", work->groups}});
   } else {
-    std::cout << (ends ? "deleted " : "created ") << work->topics.size() << " topic(s) and "
-              << work->groups.size() << " group(s) whose names begin with " << kRehearsalPrefix
-              << "\n";
+    std::cout << (ends ? "deleted " : "created ") << base::counted(work->topics.size(), "topic")
+              << " and " << base::counted(work->groups.size(), "group")
+              << " whose names begin with " << kRehearsalPrefix << "\n";
     if (!ends || !work->complete) {
       std::cout << "To end the rehearsal, stop its applications, and run: moldau link rehearse "
                 << escaped(options->name) << " --end\n";

@@ -7,6 +7,7 @@
 
 #include "base/backoff.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "base/trace.h"
 #include "client/login.h"
 #include "client/tls_keys.h"
@@ -50,7 +51,7 @@ Uplinks::Uplinks(rt::Loop& loop, const UplinkSettings& settings)
 
 rt::Task<std::expected<client::ChannelSecurity, std::string>> Uplinks::load_security() {
   const auto value = [keys = &settings_->client](std::string_view key) {
-    return keys->get(key).transform([](auto text) { return std::string(config::trim(text)); });
+    return keys->get(key).transform([](auto text) { return std::string(base::trim(text)); });
   };
   const auto named = [&value](std::string_view key) {
     return value(key).transform([key](std::string text) {

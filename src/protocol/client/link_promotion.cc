@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "base/text.h"
 #include "client/link_admin.h"
 #include "rt/sleep.h"
 #include "wire/link_stops.h"
@@ -190,9 +191,9 @@ void add_groups_left(const ToldTopic& topic, std::vector<GroupRemark>& remarks) 
   }
   const std::int64_t unnamed = topic.groups_left_count - std::ssize(topic.groups_left);
   if (unnamed <= 0) return;
-  remarks.push_back(
-      {.topic = topic.name,
-       .reason = std::to_string(unnamed) + " more group(s) lack the source's offsets."});
+  remarks.push_back({.topic = topic.name,
+                     .reason = base::counted(unnamed, "more group lacks", "more groups lack") +
+                               " the source's offsets."});
 }
 
 std::vector<TopicRemark> state_left_by(const ToldLink& link, const Steps& steps) {
@@ -236,14 +237,13 @@ std::vector<TopicRemark> noted_as_left_out(const ToldLink& link, const Steps& st
 void add_skipped_ranges(const ToldTopic& topic, std::vector<TopicRemark>& doubts) {
   std::string ranges;
   for (const auto& range : topic.skipped) {
-    ranges += (ranges.empty() ? "" : ", ") +
-              std::string(range.compacted ? "tombstones among " : "") + "offsets " +
-              std::to_string(range.from_offset.value()) + " to " +
-              std::to_string(range.end_offset.value() - 1) + " of partition " +
-              std::to_string(range.partition.value());
+    base::append_listed(
+        ranges, fmt::format("{}offsets {} to {} of partition {}",
+                            range.compacted ? "tombstones among " : "", range.from_offset.value(),
+                            range.end_offset.value() - 1, range.partition.value()));
   }
   if (topic.earlier_skips > 0) {
-    ranges += ", and " + std::to_string(topic.earlier_skips) + " earlier range(s)";
+    ranges += ", and " + base::counted(topic.earlier_skips, "earlier range");
   }
   if (ranges.empty()) return;
   doubts.push_back(
@@ -354,9 +354,8 @@ void claim_failed_over(const ToldTopic& topic, const ToldTopic* before, Failover
     claims.doubts.push_back({.topic = topic.name, .reason = std::move(reason)});
   };
   if (!before->missing_ends.empty()) {
-    doubt("The source has " + std::to_string(before->missing_ends.size()) +
-          " partition(s) that this cluster lacks." +
-          (before->problem.empty() ? "" : " " + before->problem));
+    doubt("The source has " + base::counted(before->missing_ends.size(), "partition") +
+          " that this cluster lacks." + (before->problem.empty() ? "" : " " + before->problem));
   } else if (before->state == link_word::kStopped || before->state == link_word::kRefused) {
     doubt("It was " + before->state + ". " + before->problem);
   }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "client/link_admin.h"
 #include "client/log_piece.h"
 #include "link_verify/union_comparison.h"
@@ -58,8 +59,9 @@ Missing name_origin(base::PartitionIndex partition, const Lack& lack,
   }
   const bool here = lack.side == Side::kCopy;
   missing.what = std::string(here ? "This cluster" : "The source") + " lacks " +
-                 std::to_string(lack.records) + " record(s) that were written in " + name + ". " +
-                 (here ? "The source" : "This cluster") + " has them between the offsets " +
+                 base::counted(lack.records, "record that was", "records that were") +
+                 " written in " + name + ". " + (here ? "The source" : "This cluster") + " has " +
+                 base::plural(lack.records, "it", "them") + " between the offsets " +
                  std::to_string(lack.first.value()) + " and " + std::to_string(lack.last.value()) +
                  "." + (why.empty() ? "" : " ") + why;
   return missing;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "apis/api_context.h"
+#include "base/text.h"
 #include "config/principal.h"
 #include "links/access_witness.h"
 #include "links/description.h"
@@ -59,8 +60,9 @@ void leave_steps_out(AccessCopier::Note& note, std::span<const links::AccessStep
 
 std::string gone_back_text(const links::AccessPlan& plan) {
   return "The source has gone back, as after a restore, so the link does not take " +
-         std::to_string(plan.outdated.size()) +
-         " item(s) that differ there. They are among its conflicts. Change each at the source "
+         base::counted(plan.outdated.size(), "item that differs there. It is",
+                       "items that differ there. They are") +
+         " among its conflicts. Change each at the source "
          "again, or make the same change here.";
 }
 

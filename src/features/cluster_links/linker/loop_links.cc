@@ -17,6 +17,7 @@
 #include "links/unreadable.h"
 #include "replication/partition_copies.h"
 #include "replication/route.h"
+#include "rt/random.h"
 
 namespace moldau::linker {
 namespace {
@@ -24,13 +25,6 @@ namespace {
 // A table has at least this part of the loop's keys: 10,000 of them, or fewer in a container.
 constexpr std::size_t kWindowPartsMax = 400;
 constexpr std::uint32_t kUnreadableLinesMax = 50;
-
-base::SipKey window_secret(rt::Loop& loop) {
-  std::array<std::byte, 16> bytes{};
-  loop.fill_random(bytes);
-  return {.low = base::load_be<std::uint64_t>(bytes.data()),
-          .high = base::load_be<std::uint64_t>(bytes.data() + 8)};
-}
 
 std::size_t index_of(const PullTarget& target) {
   return static_cast<std::size_t>(target.id.partition.value());
@@ -244,7 +238,7 @@ void LoopLinks::want_merges(Wanted& wanted, const links::LocalTopic& topic) {
 std::shared_ptr<Table> LoopLinks::table_for(const PullTarget& target) {
   const auto known = tables_.find(target.id);
   if (known != tables_.end() && known->second->epoch == target.epoch) return known->second;
-  return std::make_shared<Table>(loop(), target.epoch, window_secret(loop()));
+  return std::make_shared<Table>(loop(), target.epoch, rt::random_key(loop()));
 }
 
 void LoopLinks::keep_pullers(Wanted& wanted) {

@@ -9,6 +9,7 @@
 
 #include "apis/forward.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "linker/group_offsets.h"
 #include "linker/link_pattern.h"
 #include "linker/switchover_waits.h"
@@ -398,8 +399,8 @@ std::string SwitchoverFindings::refusal() const {
     text += " Topic " + obstacles[i].topic.value() + ": " + obstacles[i].reason;
   }
   if (obstacles.size() > kObstaclesToldMax) {
-    text += " " + std::to_string(obstacles.size() - kObstaclesToldMax) +
-            " more topic(s) cannot go; --dry-run lists them.";
+    text += " " + base::counted(obstacles.size() - kObstaclesToldMax, "more topic") +
+            " cannot go; --dry-run lists all.";
   }
   return obstacles.size() < topics.size() ? text + " To go without them, use --topic." : text;
 }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "linker/complete_listing.h"
 #include "linker/link_pattern.h"
 #include "rt/call_all.h"
@@ -42,8 +43,9 @@ void want_share_starts(const base::GroupId& group, const base::TopicName& topic,
     }
   }
   if (finished == 0) return;
-  carried.remark("The share group " + group.value() + " has finished " + std::to_string(finished) +
-                 " record(s) beyond its start offsets, and gets them again here.");
+  carried.remark("The share group " + group.value() + " has finished " +
+                 base::counted(finished, "record") + " beyond its start offsets, and gets " +
+                 base::plural(finished, "it", "them") + " again here.");
 }
 
 ShareStarts wanted_share_starts(const base::GroupId& group, const SharePositions& told,

@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/text.h"
 #include "config/lineage_settings.h"
 #include "config/link_history.h"
 #include "config/protection_rules.h"
@@ -80,7 +81,7 @@ std::optional<config::DeletionNote> note_of_deletion(const LocalTopic& topic) {
   // The term of that switchover counts as an earlier one, since this writer has gone on after it.
   note.earlier_terms = revoked_term_of(topic.stored());
   for (std::size_t i = lineage.first_replaced(); i + 1 < lineage.terms().size(); ++i) {
-    note.earlier_terms += (note.earlier_terms.empty() ? "" : ",") + lineage.terms()[i].id;
+    base::append_listed(note.earlier_terms, lineage.terms()[i].id, ",");
   }
   return note;
 }

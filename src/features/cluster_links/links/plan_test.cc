@@ -250,7 +250,7 @@ TEST(UpstreamLag, IsAProblemOnlyIfItLasts) {
     return told.topics[0].problem;
   };
   EXPECT_EQ(problem_after(500), "");
-  EXPECT_TRUE(problem_after(60'000).contains("lacks 7 record(s)"));
+  EXPECT_TRUE(problem_after(60'000).contains("lacks 7 records"));
 }
 
 TEST_F(LinkPlan, AMirrorGivesUpARevokedSwitchover) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "base/text.h"
 #include "links/settings_plan.h"
 #include "links/succession.h"
 #include "wire/chained_mirror.h"
@@ -39,9 +40,10 @@ void tell_late_records(DescribedTopic& told) {
   }
   if (told.late_records == 0) return;
   told.lag_records = told.late_records;
-  told.problem = "The source has " + std::to_string(told.late_records) +
-                 " record(s) that are not here, and the link no longer copies the topic. Stop the "
-                 "producers there, and write those records here.";
+  told.problem =
+      "The source has " + base::counted(told.late_records, "record that is", "records that are") +
+      " not here, and the link no longer copies the topic. Stop the producers there, and write " +
+      base::plural(told.late_records, "that record", "those records") + " here.";
 }
 
 }  // namespace
@@ -124,10 +126,10 @@ void describe_upstream_lag(wire::DescribeLinksResponse::Link& told,
   for (DescribedTopic& topic : told.topics) {
     const auto lag = lags.find(topic.name);
     if (lag == lags.end() || !wire::is_chained(topic)) continue;
-    const std::string why = "The source does not keep up with its own source, and " +
-                            (lag->second > 0 ? "lacks " + std::to_string(lag->second) + " record(s)"
-                                             : "may lack records") +
-                            ". Run moldau check there.";
+    const std::string why =
+        "The source does not keep up with its own source, and " +
+        (lag->second > 0 ? "lacks " + base::counted(lag->second, "record") : "may lack records") +
+        ". Run moldau check there.";
     topic.state_left.push_back({.reason = why});
     if (topic.problem.empty()) topic.problem = why;
   }
