@@ -99,7 +99,7 @@ optimise_only(web record_scan shown_record)
 optimise_only(sim "[a-z_]*ledger" "workload[a-z_]*" keyed_load replica_watch)
 optimise_only(moldau bench_load "(produce|consume)_run" "record_[a-z]+" line_input output_stream
               "log_(lines|search)" dump_batches result_text text_escape output failed_records
-              "csv_(dialect|json|reader|row)" decoded_lines misread_text schema_encoding
+              "csv_(dialect|json|reader|row)" decoded_lines schema_encoding
               grep_screen)
 
 # Of a template that several units instantiate, the linker keeps the first copy. The optimised

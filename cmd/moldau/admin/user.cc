@@ -8,6 +8,7 @@
 
 #include <fmt/core.h>
 
+#include "base/result.h"
 #include "base/text_file.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
@@ -89,7 +90,7 @@ rt::Task<int> list_users(client::Cluster* cluster, const UserOptions* options) {
   co_return kExitDone;
 }
 
-std::string hidden_line(std::string_view prompt) {
+std::expected<std::string, std::string> hidden_line(std::string_view prompt) {
   termios before{};
   const bool terminal = tcgetattr(STDIN_FILENO, &before) == 0;
   if (terminal) {
@@ -99,25 +100,28 @@ std::string hidden_line(std::string_view prompt) {
     std::cerr << prompt << std::flush;
   }
   std::string line;
-  std::getline(std::cin, line);
+  base::TextDecoder decoder(base::TextRule::kNoZero);
+  std::expected<void, std::string> decoded;
+  for (char byte = 0; decoded && std::cin && !line.ends_with('\n');) {
+    const bool ended = !std::cin.get(byte);
+    decoded = decoder.append({&byte, ended ? 0UZ : 1UZ}, ended, line);
+  }
   if (terminal) {
     tcsetattr(STDIN_FILENO, TCSANOW, &before);
     std::cerr << "\n";
   }
-  if (line.starts_with("\xef\xbb\xbf")) line.erase(0, 3);
+  if (!decoded) return std::unexpected("the password " + decoded.error());
+  if (line.ends_with('\n')) line.pop_back();
   if (line.ends_with('\r')) line.pop_back();
   return line;
 }
 
 std::expected<std::string, std::string> new_password() {
-  std::string password = hidden_line("New password: ");
+  std::string password = TRY(hidden_line("New password: "));
   if (password.empty()) {
     return std::unexpected(
         "the password is empty: type it, give it as the first line of standard input, or use "
         "--generate");
-  }
-  if (password.contains('\0') || !base::is_valid_utf8(password)) {
-    return std::unexpected("the password is not text in UTF-8, so no client could send it");
   }
   if (is_terminal(STDIN_FILENO) && hidden_line("Again: ") != password) {
     return std::unexpected("the two passwords differ; nothing was changed");

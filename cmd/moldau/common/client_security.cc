@@ -126,7 +126,9 @@ std::expected<void, std::string> apply_kerberos_jaas_file(config::Values& login)
   const std::string path = config::java_jaas_file(options == nullptr ? "" : options);
   if (path.empty()) return {};
   const std::string name = "the JAAS file " + path + " of KAFKA_OPTS";
-  auto sections = security::parse_jaas_file(TRY(read_credential_file(path, name)));
+  const auto text = base::decode_text_file(TRY(read_credential_file(path, name)));
+  if (!text) return std::unexpected(name + " " + text.error());
+  auto sections = security::parse_jaas_file(*text);
   if (!sections) return std::unexpected(name + " cannot be read: " + sections.error());
   const auto& entries = (*sections)["KafkaClient"];
   const auto entry =

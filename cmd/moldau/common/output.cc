@@ -13,6 +13,7 @@
 #include <fmt/core.h>
 
 #include "base/iso_text.h"
+#include "base/utf8.h"
 #include "cmd/moldau/common/text_escape.h"
 
 namespace moldau::cmd {
@@ -20,14 +21,8 @@ namespace {
 
 constexpr std::string_view kPlain = "\x1b[0m";
 
-// In characters; the text is UTF-8.
-std::size_t width_of(const std::string& text) {
-  return static_cast<std::size_t>(
-      std::ranges::count_if(text, [](char byte) { return (byte & 0xC0) != 0x80; }));
-}
-
 std::string padded(const std::string& text, std::size_t width, bool right) {
-  const std::string space(width - std::min(width, width_of(text)), ' ');
+  const std::string space(width - std::min(width, base::utf8_length(text)), ' ');
   return right ? space + text : text + space;
 }
 
@@ -45,13 +40,13 @@ void append_json(const boost::json::value& value, std::string& text) {
     text += '{';
     for (const auto& [name, member] : *object) {
       if (text.back() != '{') text += ',';
-      append_json_string(with_valid_utf8(name), text);
+      append_json_string(name, text);
       text += ':';
       append_json(member, text);
     }
     text += '}';
   } else if (const auto* string = value.if_string()) {
-    append_json_string(with_valid_utf8(*string), text);
+    append_json_string(*string, text);
   } else {
     text += boost::json::serialize(value);
   }
@@ -87,7 +82,8 @@ void Table::print() const {
   std::vector<std::size_t> widths;
   for (const std::string& head : heads_) widths.push_back(head.size());
   for (const auto& row : rows_) {
-    for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], width_of(row[i]));
+    for (std::size_t i = 0; i < row.size(); ++i)
+      widths[i] = std::max(widths[i], base::utf8_length(row[i]));
   }
   const auto line = [&](const std::vector<std::string>& cells) {
     std::string text;
@@ -124,30 +120,5 @@ void print_error(std::string_view message, std::string_view further_lines) {
 }
 
 std::string iso_time(base::Timestamp time) { return base::iso_text(time); }
-
-bool is_utf8(base::Bytes bytes) {
-  constexpr std::uint64_t kHighBits = 0x8080808080808080;
-  for (std::size_t at = 0; at < bytes.size();) {
-    std::uint64_t eight = kHighBits;
-    if (bytes.size() - at >= sizeof eight) std::memcpy(&eight, &bytes[at], sizeof eight);
-    if ((eight & kHighBits) == 0) {
-      at += sizeof eight;
-      continue;
-    }
-    const auto lead = std::to_integer<std::uint32_t>(bytes[at++]);
-    if (lead < 0x80) continue;
-    const std::size_t more = lead >= 0xF0 ? 3 : lead >= 0xE0 ? 2 : 1;
-    if (lead < 0xC2 || lead > 0xF4 || bytes.size() - at < more) return false;
-    std::uint32_t point = lead & (0x3FU >> more);
-    for (std::size_t i = 0; i < more; ++i) {
-      const auto next = std::to_integer<std::uint32_t>(bytes[at++]);
-      if ((next & 0xC0) != 0x80) return false;
-      point = point << 6 | (next & 0x3F);
-    }
-    const bool overlong = (more == 2 && point < 0x800) || (more == 3 && point < 0x10000);
-    if (overlong || point > 0x10FFFF || (point >= 0xD800 && point < 0xE000)) return false;
-  }
-  return true;
-}
 
 }  // namespace moldau::cmd

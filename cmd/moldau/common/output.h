@@ -49,6 +49,4 @@ using survey::human_duration;
 // "2026-01-31T12:00:00.123Z"; empty for none.
 [[nodiscard]] std::string iso_time(base::Timestamp time);
 
-[[nodiscard]] bool is_utf8(base::Bytes bytes);
-
 }  // namespace moldau::cmd

@@ -59,7 +59,7 @@ bool goes_on_in_next_line(std::string_view line) {
 }  // namespace
 
 std::expected<Profiles, std::string> parse_profiles(std::string_view text) {
-  const auto decoded = base::decode_text_file(text);
+  const auto decoded = base::decode_properties_file(text);
   if (!decoded) return std::unexpected("the file " + decoded.error());
   text = *decoded;
   bool continued = false;  // An IPv6 address may begin such a line.
@@ -114,7 +114,7 @@ std::string profiles_path() {
 std::expected<config::Properties, std::string> read_client_properties(const std::string& path) {
   const auto bytes = text_of_file(path);
   if (!bytes) return std::unexpected("cannot read " + path);
-  const auto text = base::decode_text_file(*bytes);
+  const auto text = base::decode_properties_file(*bytes);
   if (!text) return std::unexpected(path + " " + text.error());
   auto settings = parse_settings(*text, 0);
   if (!settings) return std::unexpected(path + ", " + settings.error());

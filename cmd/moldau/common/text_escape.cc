@@ -1,17 +1,16 @@
 #include "cmd/moldau/common/text_escape.h"
 
+#include <algorithm>
 #include <optional>
 
 #include "base/bytes.h"
 #include "base/control_characters.h"
 #include "base/json_text.h"
 #include "base/utf8.h"
-#include "cmd/moldau/common/output.h"
 
 namespace moldau::cmd {
 namespace {
 
-constexpr std::string_view kHexDigits = "0123456789abcdef";
 // The compiler makes a few vector instructions of so many comparisons.
 constexpr std::size_t kStride = 32;
 constexpr unsigned char kDelete = 0x7F;
@@ -42,10 +41,7 @@ std::size_t plain_prefix(std::string_view text, bool utf8) {
 
 // A single byte when the text does not begin with UTF-8.
 std::string_view first_character(std::string_view text) {
-  const unsigned char lead = byte_of(text[0]);
-  const std::size_t size = lead < 0xC0 ? 1 : lead < 0xE0 ? 2 : lead < 0xF0 ? 3 : 4;
-  const std::string_view character = text.substr(0, size);
-  return is_utf8(base::as_bytes(character)) ? character : text.substr(0, 1);
+  return text.substr(0, std::max(base::utf8_character_bytes(text), 1UZ));
 }
 
 // The letter that stands for it behind a backslash, in C and in JSON.
@@ -64,12 +60,6 @@ std::optional<char> short_escape(char letter) {
   }
 }
 
-void append_hex(std::string_view prefix, char letter, std::string& out) {
-  out += prefix;
-  out += kHexDigits[byte_of(letter) >> 4];
-  out += kHexDigits[byte_of(letter) & 15];
-}
-
 bool needs_escape(std::string_view character, Escape escape) {
   const char letter = character[0];
   if (escape == Escape::kTerminal && (letter == '\n' || letter == '\t')) return false;
@@ -85,7 +75,7 @@ void append_escaped(std::string_view text, Escape escape, std::string& out) {
     out += text;
     return;
   }
-  const bool utf8 = is_utf8(base::as_bytes(text));
+  const bool utf8 = base::is_valid_utf8(text);
   for (;;) {
     const std::size_t plain = plain_prefix(text, utf8);
     out += text.substr(0, plain);
@@ -99,7 +89,7 @@ void append_escaped(std::string_view text, Escape escape, std::string& out) {
       out += '\\';
       out += *letter;
     } else {
-      for (const char byte : character) append_hex("\\x", byte, out);
+      for (const char& byte : character) out += "\\x" + base::to_hex(base::as_bytes({&byte, 1}));
     }
   }
 }
@@ -116,18 +106,8 @@ std::string printable(std::string_view text) {
   return out;
 }
 
-std::string with_valid_utf8(std::string_view text) {
-  std::string out;
-  while (!text.empty()) {
-    const std::string_view character = first_character(text);
-    text.remove_prefix(character.size());
-    out += is_utf8(base::as_bytes(character)) ? character : base::kUtf8Replacement;
-  }
-  return out;
-}
-
 void append_json_string(std::string_view text, std::string& out) {
-  base::append_json_string(out, text, {.escape_delete = true, .escape_c1 = true});
+  base::append_json_string(out, text, base::JsonEscapes::kAllControls);
 }
 
 }  // namespace moldau::cmd

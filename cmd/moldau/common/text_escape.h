@@ -24,10 +24,7 @@ void append_escaped(std::string_view text, Escape escape, std::string& out);
 // The same, but backslashes stay: for values, and for text that may be escaped already.
 [[nodiscard]] std::string printable(std::string_view text);
 
-// Every byte that is not UTF-8 becomes U+FFFD, as Kafka's tools show it.
-[[nodiscard]] std::string with_valid_utf8(std::string_view text);
-
-// In quotes. The text must be UTF-8. Control characters above ASCII are escaped too.
+// In quotes. What is not UTF-8 becomes U+FFFD. Control characters above ASCII are escaped too.
 void append_json_string(std::string_view text, std::string& out);
 
 }  // namespace moldau::cmd

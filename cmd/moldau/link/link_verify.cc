@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/base64.h"
+#include "base/utf8.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/progress_line.h"
 #include "cmd/moldau/common/text_escape.h"
@@ -61,7 +62,7 @@ boost::json::object verdict_document(const TopicVerdict& verdict) {
                                  {"source_offset", or_null(outcome.difference->source_offset)},
                                  {"offset", or_null(outcome.difference->offset)},
                                  {"what", outcome.difference->what}};
-  if (verdict.key && is_utf8(base::as_bytes(*verdict.key))) {
+  if (verdict.key && base::is_valid_utf8(*verdict.key)) {
     difference["key"] = *verdict.key;
   } else if (verdict.key) {
     difference["key_base64"] = base::to_base64(*verdict.key);

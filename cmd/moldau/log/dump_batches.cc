@@ -8,6 +8,7 @@
 
 #include "base/endian.h"
 #include "base/secret.h"
+#include "base/utf8.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/records/record_json.h"
@@ -221,7 +222,7 @@ bool BatchDumper::print_records(const record::BatchView& batch) {
     } else {
       const auto shown = [escape](const std::optional<base::Bytes>& bytes) {
         if (!bytes) return std::string("null");
-        if (!is_utf8(*bytes)) return base::to_hex(*bytes);
+        if (!base::is_valid_utf8(base::as_text(*bytes))) return base::to_hex(*bytes);
         std::string shown_text;
         append_escaped(base::as_text(*bytes), escape, shown_text);
         return shown_text;

@@ -8,6 +8,7 @@
 #include <boost/json.hpp>
 #include <re2/re2.h>
 
+#include "base/utf8.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 
@@ -39,8 +40,8 @@ std::string log_json(const logformat::LogLine& line, logformat::LogEntry entry) 
   };
   std::string object(logformat::json_object_in(line.source));
   if (!is_strict(object)) {
-    object =
-        logformat::mended_json(with_valid_utf8(object), boost::json::parse_options().max_depth);
+    object = logformat::mended_json(base::with_valid_utf8(object),
+                                    boost::json::parse_options().max_depth);
     if (!is_strict(object)) object.clear();
   }
   if (!object.empty() && line.has_message_member) return compact_log_json(object);

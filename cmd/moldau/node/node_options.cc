@@ -5,7 +5,7 @@
 #include <iostream>
 
 #include "base/result.h"
-#include "base/text_file.h"
+#include "base/utf8.h"
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/node/image_mounts.h"
@@ -52,22 +52,6 @@ std::expected<Gathered, std::string> gather_settings(const NodeOptions& options,
   return gathered;
 }
 
-// Empty when the text has characters that Latin-1 lacks.
-std::string latin1_bytes(std::string_view text) {
-  std::string bytes;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const unsigned lead = static_cast<unsigned char>(text[i]);
-    if (lead < 0x80) {
-      bytes += text[i];
-    } else if ((lead == 0xc2 || lead == 0xc3) && ++i < text.size()) {
-      bytes += static_cast<char>((lead << 6U) | (static_cast<unsigned char>(text[i]) & 0x3fU));
-    } else {
-      return {};
-    }
-  }
-  return bytes;
-}
-
 // Kafka reads every file as Latin-1, so for a name that is not ASCII it may have used another
 // directory than the one that the file means. A node must not start empty beside its data.
 void follow_encoded_directories(config::Properties& properties, std::vector<std::string>& notes) {
@@ -79,7 +63,8 @@ void follow_encoded_directories(config::Properties& properties, std::vector<std:
     const std::size_t notes_before = notes.size();
     std::string dirs;
     for (std::string dir : config::split_list(properties.get(key).value_or(""))) {
-      for (const std::string& other : {base::latin1_to_utf8(dir), latin1_bytes(dir)}) {
+      for (const std::string& other :
+           {base::latin1_to_utf8(dir), base::utf8_to_latin1(dir).value_or("")}) {
         if (is_formatted(dir) || !is_formatted(other)) continue;
         notes.push_back(std::string(key) + " names " + dir +
                         ", but the data is in a directory with that name in another encoding, "

@@ -12,6 +12,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/utf8.h"
 #include "cmd/moldau/records/csv_likeness.h"
 #include "cmd/moldau/records/csv_reader.h"
 
@@ -53,7 +54,8 @@ std::vector<std::string> results_of(std::string_view text, std::size_t piece_byt
   return results;
 }
 
-void fuzz_csv(unsigned choice, std::string_view text) {
+void fuzz_csv(unsigned choice, std::string_view bytes) {
+  const std::string text = base::with_valid_utf8(bytes);
   static const std::array<serde::SchemaPtr, 4> kSchemas = {
       fuzzed_schema(serde::Format::kJson, R"({"type":"object"})"),
       fuzzed_schema(serde::Format::kAvro, R"({"type":"record","name":"R","fields":[

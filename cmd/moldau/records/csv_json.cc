@@ -140,8 +140,7 @@ JsonWriter::JsonWriter(std::span<const std::string> names, Typing typing)
     by_folded_name_.emplace(folded_name(name), columns_.size());
     Column column{.name = name, .cited_path = "["};
     base::append_json_string(column.json_name, name);
-    base::append_json_string(column.cited_path, name,
-                             {.escape_delete = true, .escape_c1 = true, .escape_direction = true});
+    base::append_json_string(column.cited_path, name, base::JsonEscapes::kAllControls);
     column.cited_path += ']';
     columns_.push_back(std::move(column));
   }

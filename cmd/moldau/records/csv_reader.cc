@@ -8,7 +8,6 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "base/text_file.h"
 #include "cmd/moldau/records/csv_layout.h"
 
 namespace moldau::cmd::csv {
@@ -85,12 +84,6 @@ Reader::Result<std::optional<Record>> Reader::read_record() {
     if (split == Split::kEnd || split == Split::kMore) return std::nullopt;
     line_ = next_line_;
     if (split != Split::kRow) return fail(cause_of(split, row_) + escape_advice());
-    // The bytes do not tell one code page from another, and a wrong guess would garble names.
-    if (!base::is_valid_utf8(rest().bytes.substr(0, row_.bytes))) {
-      return fail(
-          "the row is not UTF-8; save the file as UTF-8, or convert it from its encoding, as with "
-          "iconv -f WINDOWS-1252 -t UTF-8");
-    }
     const std::string_view written = rest().bytes.substr(0, row_.bytes);
     pass_row();
     if (row_.is_empty() && skips_empty_row()) continue;
@@ -161,9 +154,6 @@ Reader::Result<bool> Reader::pass_titles() {
       break;
     }
   }
-  if (rest().bytes.starts_with("PK\3\4")) {
-    return fail("the input is a workbook or a ZIP archive; save the table as CSV");
-  }
   if (rest().bytes.starts_with("```")) {
     return fail("the table stands in a code fence of Markdown; remove both lines of the fence");
   }
@@ -190,9 +180,6 @@ Reader::Result<void> Reader::take_header() {
   for (const std::string& field : row_.fields) {
     const std::string& name = header_.emplace_back(trimmed(field));
     if (name.empty()) continue;
-    if (name.contains('\0')) {
-      return fail("the header has a zero byte, as UTF-16 has; save the file as UTF-8");
-    }
     if (!known_names_.insert(name).second) {
       return fail(fmt::format("the header has the name {} twice; rename one column", cited(name)));
     }

@@ -43,7 +43,7 @@ class Reader {
  public:
   explicit Reader(ReaderOptions options) : options_(std::move(options)) {}
 
-  // Takes the next piece of the input.
+  // Takes the next piece of the input, which is UTF-8.
   void append(std::string_view text);
   // Says that the input has ended.
   void finish() {

@@ -145,13 +145,11 @@ TEST(CsvReader, ValuesStayAsTheyAreWritten) {
 TEST(CsvReader, NamesTheLineAndTheCauseBeforeAnyRecord) {
   const Cases cases = {
       {"", "1: the input is empty"},
-      {"PK\3\4", "1: the input is a workbook"},
       {"```csv\na,b\n1,2\n```\n", "1: the table stands in a code fence"},
       {"# only a comment\n", "1: the input begins with comments"},
       {"a,b;c\n1,2;3\n", R"(1: the separator may be "," or ";")"},
       {"a,b,a\n1,2,3\n", R"(1: the header has the name "a" twice)"},
       {"a,\"b\n1,2\n", "1: the quote that opens field 2 is never closed"},
-      {std::string("a\0,\0b\0\n", 7), "1: the header has a zero byte"},
       {"Ann,5\nBob,6\n", R"(1: the header has "5", which looks like a value)"},
       {"\"a,b\"\n\"1,2\"\n", R"(1: the header is the one field "a,b")"},
       {",a\n0,x\n", R"(2: column 1 has the value "0", but no name)"},
@@ -159,7 +157,6 @@ TEST(CsvReader, NamesTheLineAndTheCauseBeforeAnyRecord) {
       {"a,b,c\n1,Smith, Ann,\n", "2: the row has 4 field(s)"},
       {"a,b\n\n1\n", "3: the row has 1 field(s)"},
       {"a,b\n1,\"x\\\"y\"\n", "2: text follows the closing quote of field 2"},
-      {"a,b\n1,Zo\xeb\n", "2: the row is not UTF-8"},
       {"a,b\nb,a\n", "2: the row repeats the header in another order"},
       {"x,\\N\ny,z\n", R"(1: the header has "\N", which looks like a value)"},
       {"name\nAnn\nSmith,Bob\n", "3: no row follows this line"}};

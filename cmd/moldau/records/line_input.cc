@@ -4,15 +4,31 @@
 #include <cerrno>
 #include <cstring>
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <utility>
 
 #include "base/result.h"
+#include "base/utf8.h"
 #include "cmd/moldau/common/output.h"
-#include "cmd/moldau/records/misread_text.h"
 #include "rt/work.h"
 
 namespace moldau::cmd {
+namespace {
+
+base::TextRule text_rule_of(LineOptions options) {
+  if (!options.is_text) return base::TextRule::kAnyBytes;
+  return options.has_zeros ? base::TextRule::kUtf8 : base::TextRule::kNoZeroInFirstLine;
+}
+
+}  // namespace
+
+bool has_cr_line_ends(std::string_view line) {
+  const auto is_binary = [](unsigned char c) { return c < ' ' && c != '\t' && c != '\r'; };
+  // A Protobuf message may begin with this byte.
+  return line.contains('\r') && (!line.starts_with('\r') || base::is_valid_utf8(line)) &&
+         std::ranges::none_of(line, is_binary);
+}
 
 std::expected<LineInput, std::string> LineInput::open(const std::string& path,
                                                       LineOptions options) {
@@ -22,11 +38,35 @@ std::expected<LineInput, std::string> LineInput::open(const std::string& path,
   return LineInput(descriptor, path, options);
 }
 
+rt::Task<std::expected<void, std::string>> LineInput::check_encoding(rt::Loop* loop,
+                                                                     std::string path,
+                                                                     LineOptions options) {
+  // Even to open a named pipe would disturb its writer.
+  struct stat status{};
+  const int failed = path == "-" ? ::fstat(STDIN_FILENO, &status) : ::stat(path.c_str(), &status);
+  if (failed != 0 || !S_ISREG(status.st_mode)) co_return {};
+  LineInput input = CO_TRY(open(path, options));
+  // Standard input may begin in the middle of its file.
+  const off_t start = ::lseek(input.descriptor_, 0, SEEK_CUR);
+  while (input.decodes() && !input.ended_) {
+    CO_TRY(co_await input.read_piece(loop));
+    static_cast<void>(input.take_text());
+  }
+  if (::lseek(input.descriptor_, start, SEEK_SET) >= 0) co_return {};
+  co_return std::unexpected("cannot read " + input.path_ + " again: " + std::strerror(errno));
+}
+
+LineInput::LineInput(int descriptor, std::string path, LineOptions options)
+    : descriptor_(descriptor),
+      path_(std::move(path)),
+      options_(options),
+      decoder_(text_rule_of(options)) {}
+
 LineInput::LineInput(LineInput&& other) noexcept
     : descriptor_(std::exchange(other.descriptor_, -1)),
       path_(std::move(other.path_)),
       options_(other.options_),
-      sniffed_(other.sniffed_) {}
+      decoder_(std::move(other.decoder_)) {}
 
 LineInput::~LineInput() {
   if (descriptor_ > STDIN_FILENO) ::close(descriptor_);
@@ -49,13 +89,8 @@ std::optional<std::string_view> LineInput::next_line() {
 }
 
 std::string_view LineInput::take_text() {
-  if (!sniffed_) return {};
   scanned_ = end_;
   return std::string_view(buffer_.get(), end_).substr(std::exchange(at_, end_));
-}
-
-std::string LineInput::encoding_advice() const {
-  return options_.is_csv ? "save it as UTF-8" : "save it as UTF-8, or send its bytes with --raw";
 }
 
 std::string LineInput::place() const { return path_ + ", line " + std::to_string(lines_); }
@@ -79,44 +114,20 @@ void LineInput::make_room() {
   at_ = 0;
 }
 
-std::expected<void, std::string> LineInput::decode(std::size_t fresh) {
-  if (!sniffed_) {
-    const std::string_view start(buffer_.get(), end_);
-    // No line is handed out before this is decided.
-    if (start.size() < base::kByteOrderMarkBytesMax && !start.contains('\n') && !ended_) return {};
-    sniffed_ = true;
-    const base::ByteOrderMark mark = base::byte_order_mark(start);
-    if (mark.encoding == base::TextEncoding::kUtf32) {
-      return std::unexpected(path_ + " is UTF-32; " + encoding_advice());
+void LineInput::decode(std::size_t fresh) {
+  const std::string_view bytes(buffer_.get() + fresh, end_ - fresh);
+  decoded_.clear();
+  if (const auto done = decoder_.append(bytes, ended_, decoded_); !done) {
+    ended_ = false;  // What precedes the fault in its line is no line.
+    fault_ = path_ + " " + done.error();
+    if (!options_.is_text) fault_ += ", or send its bytes with --raw";
+    if (options_.is_csv) fault_ += ", or save it in Excel as \"CSV UTF-8\"";
+    if (options_.is_csv && bytes.starts_with("PK\3\4")) {
+      fault_ = path_ + " is a workbook or a ZIP archive; save the table as \"CSV UTF-8\"";
     }
-    if (mark.encoding == base::TextEncoding::kUtf16Little ||
-        mark.encoding == base::TextEncoding::kUtf16Big) {
-      utf16_.emplace(mark.encoding);
-    }
-    if (mark.bytes == 0 && !options_.has_zeros) {
-      unmarked_ = looks_like_utf32(start) ? "UTF-32" : looks_like_utf16(start) ? "UTF-16" : "";
-    }
-    at_ = scanned_ = fresh = mark.bytes;
   }
-  if (!unmarked_.empty()) return check_unmarked_text({buffer_.get() + fresh, end_ - fresh});
-  if (!utf16_) return {};
-  std::string utf8;
-  utf16_->append(std::string_view(buffer_.get() + fresh, end_ - fresh), utf8);
-  std::ranges::copy(utf8, buffer_.get() + fresh);
-  end_ = fresh + utf8.size();
-  if (!ended_ || utf16_->complete()) return {};
-  return std::unexpected(path_ + " begins as UTF-16 and ends inside a character");
-}
-
-// A cut at an LF or behind a key would tear a wide character. Without one the input stays whole.
-std::expected<void, std::string> LineInput::check_unmarked_text(std::string_view fresh) const {
-  const std::string advice =
-      std::string(unmarked_) + " without a byte order mark; " + encoding_advice();
-  if (options_.has_keys || options_.is_csv || fresh.contains('\n')) {
-    return std::unexpected(path_ + " is " + advice);
-  }
-  if (ended_) print_error("warning: " + path_ + " is sent unconverted, but looks like " + advice);
-  return {};
+  std::ranges::copy(decoded_, buffer_.get() + fresh);
+  end_ = fresh + decoded_.size();
 }
 
 // One record may well have CRs in it, as a message of HL7 does.
@@ -153,6 +164,7 @@ rt::Task<std::expected<std::string_view, std::string>> LineInput::read_all(rt::L
 }
 
 rt::Task<std::expected<void, std::string>> LineInput::read_piece(rt::Loop* loop) {
+  if (!fault_.empty()) co_return std::unexpected(fault_);
   make_room();
   struct Piece {
     ssize_t bytes = 0;
@@ -171,7 +183,9 @@ rt::Task<std::expected<void, std::string>> LineInput::read_piece(rt::Loop* loop)
     co_return std::unexpected("cannot read " + path_ + ": " + std::strerror(piece.error));
   }
   ended_ = piece.bytes == 0;
-  co_return decode(std::exchange(end_, end_ + static_cast<std::size_t>(piece.bytes)));
+  const std::size_t fresh = std::exchange(end_, end_ + static_cast<std::size_t>(piece.bytes));
+  if (decodes()) decode(fresh);
+  co_return {};
 }
 
 }  // namespace moldau::cmd

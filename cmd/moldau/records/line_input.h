@@ -1,7 +1,7 @@
 // LineInput reads a file or standard input in large pieces off the loop, so that what was read is
 // sent while a terminal or a pipe is slow, and cuts it into lines. Input that begins with a byte
-// order mark loses it, and is converted to UTF-8 if the mark says UTF-16. Lines in UTF-16 without
-// a mark, or in UTF-32, are refused before the first one.
+// order mark loses it, and is converted to UTF-8 if the mark says UTF-16. Input that cannot be
+// decoded fails after the lines before the fault have been handed out.
 #pragma once
 
 #include <cstddef>
@@ -25,15 +25,22 @@ struct LineOptions {
   bool keep_cr = false;    // of a CRLF
   bool raw = false;        // and a byte order mark means nothing
   bool has_zeros = false;  // by design, so they are no sign of UTF-16
-  bool has_keys = false;   // so each line is cut once more
-  bool is_csv = false;     // so it must be text, and --raw is no remedy
+  bool is_text = false;    // the lines are parsed; others are stored as they are, and may be binary
+  bool is_csv = false;
 };
+
+// Whether `line` is text with CRs in it, and so is really several lines that end with CR.
+[[nodiscard]] bool has_cr_line_ends(std::string_view line);
 
 class LineInput {
  public:
   // "-" is standard input. Fails with a sentence.
   [[nodiscard]] static std::expected<LineInput, std::string> open(const std::string& path,
                                                                   LineOptions options);
+  // Reads a regular file ahead, and fails as reading its lines would for its encoding. A pipe can
+  // be read only once, and passes.
+  static rt::Task<std::expected<void, std::string>> check_encoding(rt::Loop* loop, std::string path,
+                                                                   LineOptions options);
   LineInput(LineInput&& other) noexcept;
   LineInput& operator=(LineInput&&) = delete;
   ~LineInput();
@@ -54,22 +61,20 @@ class LineInput {
   [[nodiscard]] std::uint64_t lines() const { return lines_; }
 
  private:
-  LineInput(int descriptor, std::string path, LineOptions options)
-      : descriptor_(descriptor), path_(std::move(path)), options_(options), sniffed_(options.raw) {}
+  LineInput(int descriptor, std::string path, LineOptions options);
   void make_room();
-  [[nodiscard]] std::string encoding_advice() const;
-  [[nodiscard]] std::expected<void, std::string> check_unmarked_text(std::string_view fresh) const;
   void warn_of_cr_line_ends() const;
   rt::Task<std::expected<void, std::string>> read_piece(rt::Loop* loop);
+  [[nodiscard]] bool decodes() const { return !options_.raw && !decoder_.passes_bytes(); }
   // Converts the bytes from `fresh` on, which were just read.
-  std::expected<void, std::string> decode(std::size_t fresh);
+  void decode(std::size_t fresh);
 
   int descriptor_;
   std::string path_;
   LineOptions options_;
-  bool sniffed_;               // whether there is a byte order mark is known
-  std::string_view unmarked_;  // the wide encoding that input without a mark looks like, if any
-  std::optional<base::Utf16Decoder> utf16_;
+  base::TextDecoder decoder_;
+  std::string decoded_;  // of the last piece
+  std::string fault_;    // of the encoding, at `end_`
   std::unique_ptr<char[]> buffer_;
   std::size_t capacity_ = 0;
   std::size_t at_ = 0;       // what is before was given out

@@ -6,11 +6,10 @@
 #include <filesystem>
 #include <unistd.h>
 
-#include "base/text_file.h"
+#include "base/text.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/common/topic_lookup.h"
-#include "cmd/moldau/records/misread_text.h"
 #include "rt/sleep.h"
 
 namespace moldau::cmd {
@@ -21,14 +20,17 @@ using client::ClientResult;
 
 constexpr std::size_t kFailedBatchesShownMax = 20;
 
-// Asked before anything is sent: whoever corrects a name and starts again sends no record twice.
-ClientResult<void> all_readable(const std::vector<std::string>& paths) {
-  for (const std::string& path : paths) {
-    if (path == "-" || ::access(path.c_str(), R_OK) == 0) continue;
-    return client::fail(ClientErrorKind::kUsage,
-                        "cannot read " + path + ": " + std::strerror(errno));
+// Whether position `at` of the line lies between an opening and a closing quote.
+bool is_inside_quotes(std::string_view line, std::size_t at) {
+  // Further on, a single quote is more often an apostrophe.
+  const char quote = line.starts_with('\'') ? '\'' : '"';
+  if (!line.substr(0, at).contains(quote)) return false;
+  bool inside = false;
+  for (std::size_t i = 0; i < at; ++i) {
+    if (line[i] == quote) inside = !inside;
+    if (line[i] == '\\' && inside) ++i;
   }
-  return {};
+  return inside && line.substr(at).contains(quote);
 }
 
 csv::Typing csv_typing_of(const std::optional<SchemaEncoding>& encoding) {
@@ -61,9 +63,28 @@ ProduceRun::ProduceRun(client::Cluster& cluster, ProducePlan plan)
   }
 }
 
+// Before anything is sent: whoever corrects a name or converts a file, and starts again, sends no
+// record twice.
+rt::Task<ClientResult<void>> ProduceRun::check_inputs() {
+  const bool of_files = !plan_.files.empty();
+  for (const std::string& path : of_files ? plan_.files : plan_.inputs) {
+    if (path != "-" && ::access(path.c_str(), R_OK) != 0) {
+      co_return client::fail(ClientErrorKind::kUsage,
+                             "cannot read " + path + ": " + std::strerror(errno));
+    }
+    const auto checked =
+        co_await LineInput::check_encoding(loop_, path, of_files ? file_options() : plan_.lines);
+    if (!checked) co_return stop_at_input(checked.error());
+  }
+  co_return {};
+}
+
+LineOptions ProduceRun::file_options() const {
+  return {.raw = !plan_.value_encoding, .is_text = plan_.value_encoding.has_value()};
+}
+
 rt::Task<ClientResult<void>> ProduceRun::open_producer() {
-  CO_TRY(all_readable(plan_.inputs));
-  CO_TRY(all_readable(plan_.files));
+  CO_TRY(co_await check_inputs());
   CO_TRY(co_await find_or_create_topic(cluster_, plan_.topic));
   // A registry that has given a schema is known to respond.
   target_ = CO_TRY(co_await schema_client::ask_target(cluster_, plan_.topic,
@@ -92,6 +113,7 @@ rt::Task<ClientResult<void>> ProduceRun::run() {
     co_await producer_->close();
   }
   progress_.clear();
+  if (!sent && input_failed_) sent.error().message += "; " + how_to_resume();
   if (producer_ != nullptr) sent = with_failures(std::move(sent));
   result_.failed += result_.sent.records - result_.delivered;
   result_.took = loop_->now() - began_;
@@ -126,9 +148,27 @@ std::unexpected<client::ClientError> ProduceRun::stop_at_record(std::string mess
   return client::fail(ClientErrorKind::kUsage, std::move(message));
 }
 
+std::unexpected<client::ClientError> ProduceRun::stop_at_input(std::string message) {
+  input_failed_ = true;
+  return stop_at_record(std::move(message));
+}
+
+// A pipe cannot be checked ahead, so the records before its fault have been sent.
+std::string ProduceRun::how_to_resume() const {
+  const bool commits = transactional_ != nullptr;
+  const std::uint64_t records = commits ? result_.delivered : result_.sent.records;
+  const std::string_view verb = commits ? "committed" : "sent";
+  if (records == 0) return fmt::format("no record was {}", verb);
+  return fmt::format("{} {}, the last from {}: to store none twice, send only {}what follows it",
+                     base::counted(records, "record was", "records were"), verb,
+                     places_.place_of(commits ? last_committed_ : last_sent_),
+                     plan_.lines.is_csv ? "the header and " : "");
+}
+
 rt::Task<ClientResult<void>> ProduceRun::commit() {
   CO_TRY(co_await transactional_->commit());
   result_.delivered = result_.sent.records;
+  last_committed_ = last_sent_;
   co_return {};
 }
 
@@ -164,7 +204,7 @@ bool ProduceRun::try_send(const InputRecord& record, std::uint64_t line) {
           ? producer_->try_send(plan_.topic, record.record, record.partition, tag)
           : result_.sent.records + 1 - result_.delivered != plan_.commit_every &&
                 transactional_->try_send(plan_.topic, record.record, record.partition, tag);
-  if (taken) count(record);
+  if (taken) count(record, tag);
   return taken;
 }
 
@@ -184,7 +224,7 @@ rt::Task<ClientResult<void>> ProduceRun::send(InputRecord record, std::uint64_t 
     }
     co_return taken;
   }
-  count(record);
+  count(record, tag);
   if (transactional_ != nullptr && result_.sent.records - result_.delivered == plan_.commit_every)
     CO_TRY(co_await commit());
   co_return {};
@@ -236,7 +276,7 @@ rt::Task<ClientResult<void>> ProduceRun::send_lines(std::string path) {
     show_progress();
     const auto more = co_await input->read_more(*loop_);
     look_at_clock();
-    if (!more) co_return client::fail(ClientErrorKind::kUsage, more.error());
+    if (!more) co_return stop_at_input(more.error());
     if (!*more) co_return {};
   }
 }
@@ -253,7 +293,7 @@ rt::Task<ClientResult<void>> ProduceRun::send_csv(std::string path) {
   for (;;) {
     const auto more = co_await input->read_more(*loop_);
     look_at_clock();
-    if (!more) co_return client::fail(ClientErrorKind::kUsage, more.error());
+    if (!more) co_return stop_at_input(more.error());
     reader.append(input->take_text());
     if (!*more) reader.finish();
     CO_TRY(co_await send_rows(&reader));
@@ -290,16 +330,10 @@ rt::Task<ClientResult<void>> ProduceRun::send_rows(csv::Reader* reader) {
 rt::Task<ClientResult<void>> ProduceRun::send_file(std::string path) {
   if (plan_.rate > 0) co_await keep_rate();
   look_at_clock();
-  auto input = LineInput::open(path, {.raw = true});
+  auto input = LineInput::open(path, file_options());
   if (!input) co_return client::fail(ClientErrorKind::kUsage, input.error());
-  auto content = co_await input->read_all(loop_, plan_.producer.record_bytes_max);
-  if (!content) co_return client::fail(ClientErrorKind::kUsage, content.error());
-  std::expected<std::string, std::string> json;
-  if (plan_.value_encoding) {
-    json = base::decode_text_file(*content);
-    if (!json) co_return client::fail(ClientErrorKind::kUsage, path + " " + json.error());
-    content = std::string_view(*json);
-  }
+  const auto content = co_await input->read_all(loop_, plan_.producer.record_bytes_max);
+  if (!content) co_return stop_at_input(content.error());
   const std::string name = std::filesystem::path(path).filename();
   InputRecord record{.record = {.timestamp = stamp_, .value = base::as_bytes(*content)},
                      .partition = plan_.partition};
@@ -406,6 +440,12 @@ void ProduceRun::check_line(const LineInput& input, std::string_view line,
   if (input.lines() == 1 && !plan_.lines.keep_cr && !plan_.lines.raw && has_cr_line_ends(line)) {
     warn(input.place(), "a CR alone does not end a line, and stays in the record");
   }
+  if (input.lines() == 1 && !plan_.lines.raw && !plan_.lines.has_zeros && line.contains('\0') &&
+      !std::exchange(warned_of_zero_, true)) {
+    warn(input.place(),
+         "the line has a zero byte, as UTF-16 without a byte order mark has, and is sent as it is; "
+         "convert such text with iconv -f UTF-16LE -t UTF-8, or give --raw for binary data");
+  }
   if (plan_.key_separator.empty()) return;
   // With a schema the parts of a line are JSON, whose strings have quotes too.
   if (!warned_of_csv_ && encoded_.empty() && likeness.shows_in(line)) {
@@ -427,10 +467,11 @@ void ProduceRun::check_line(const LineInput& input, std::string_view line,
               "\"; such lines are sent as values without a key");
 }
 
-void ProduceRun::count(const InputRecord& record) {
+void ProduceRun::count(const InputRecord& record, client::DeliveryTag tag) {
   const auto size = [](const auto& bytes) { return bytes ? bytes->size() : 0; };
   if (transactional_ != nullptr && result_.sent.records == result_.delivered)
     transaction_began_ = loop_->now();
+  last_sent_ = tag;
   ++result_.sent.records;
   result_.sent.bytes += size(record.record.key) + size(record.record.value);
 }

@@ -82,7 +82,11 @@ class ProduceRun {
     }
   };
 
+  rt::Task<Result> check_inputs();
   rt::Task<Result> open_producer();
+  [[nodiscard]] LineOptions file_options() const;
+  [[nodiscard]] std::unexpected<client::ClientError> stop_at_input(std::string message);
+  [[nodiscard]] std::string how_to_resume() const;
   void take(const client::Delivery& delivery);
   [[nodiscard]] Result with_failures(Result sent);
   [[nodiscard]] std::unexpected<client::ClientError> stop_at_record(std::string message);
@@ -102,7 +106,7 @@ class ProduceRun {
   void check_line(const LineInput& input, std::string_view line, csv::Likeness& likeness);
   [[nodiscard]] std::vector<std::string> target_warnings(const InputRecord& input);
   void warn(const std::string& place, const std::string& text);
-  void count(const InputRecord& record);
+  void count(const InputRecord& record, client::DeliveryTag tag);
   void look_at_clock();
   rt::Task<> keep_rate();
   void show_progress();
@@ -127,6 +131,10 @@ class ProduceRun {
   base::Timestamp now_;    // asked once for many records: the clock costs more than all else
   base::Timestamp stamp_;  // of records without their own
   ProduceResult result_;
+  client::DeliveryTag last_sent_ = 0;
+  client::DeliveryTag last_committed_ = 0;
+  bool input_failed_ = false;
+  bool warned_of_zero_ = false;
   bool warned_of_separator_ = false;
   bool warned_of_quotes_ = false;
   bool warned_of_csv_ = false;

@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "base/base64.h"
+#include "base/utf8.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/records/json_members.h"
@@ -22,7 +23,7 @@ void append_member(std::string_view name, const std::optional<base::Bytes>& byte
   out += name;
   if (!bytes) {
     out += "\":null";
-  } else if (is_utf8(*bytes)) {
+  } else if (base::is_valid_utf8(base::as_text(*bytes))) {
     out += "\":";
     append_json_string(base::as_text(*bytes), out);
   } else {
@@ -35,12 +36,11 @@ void append_member(std::string_view name, const std::optional<base::Bytes>& byte
 
 // JSON allows the control characters from U+007F on in its strings, but terminals obey them.
 void append_decoded(std::string_view text, std::string& out) {
-  constexpr std::string_view kHex = "0123456789abcdef";
   for (std::size_t at = 0; (at = text.find_first_of("\x7f\xc2")) != std::string_view::npos;) {
     const std::size_t size = text[at] == '\xc2' && at + 1 < text.size() ? 2 : 1;
     const unsigned code = static_cast<unsigned char>(text[at + size - 1]);
     out += text.substr(0, code < 0xa0 ? at : at + size);
-    if (code < 0xa0) out.append("\\u00").append({kHex[code >> 4U], kHex[code & 0xfU]});
+    if (code < 0xa0) out += fmt::format("\\u{:04x}", code);
     text.remove_prefix(at + size);
   }
   out += text;

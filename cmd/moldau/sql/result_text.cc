@@ -8,6 +8,7 @@
 #include <fmt/core.h>
 
 #include "base/base64.h"
+#include "base/utf8.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/records/csv_row.h"
@@ -19,11 +20,6 @@ using CellType = sql::Value::Type;
 
 // A wider cell does not widen the other rows of its column.
 constexpr std::size_t kPaddedWidthMax = 120;
-
-std::size_t characters_in(const std::string& utf8) {
-  return static_cast<std::size_t>(
-      std::ranges::count_if(utf8, [](char byte) { return (byte & 0xC0) != 0x80; }));
-}
 
 // With a point even when it is whole: programs that guess types go by the first rows.
 std::string with_point(std::string digits) {
@@ -59,7 +55,7 @@ std::string table_cell(const sql::Value& value) {
 
 void append_csv_text(std::string_view text, bool for_terminal, std::string& out) {
   std::string cleaned;
-  if (for_terminal || !is_utf8(base::as_bytes(text))) {
+  if (for_terminal || !base::is_valid_utf8(text)) {
     append_escaped(text, Escape::kTerminal, cleaned);
     text = cleaned;
   }
@@ -87,10 +83,10 @@ ResultText::ResultText(Form form, std::vector<std::string> columns, bool for_ter
   std::set<std::string> taken;
   for (std::string& name : columns_) {
     if (form_ == Form::kTable) name = printable(name);
-    widths_.push_back(std::min(characters_in(name), kPaddedWidthMax));
+    widths_.push_back(std::min(base::utf8_length(name), kPaddedWidthMax));
     if (form_ != Form::kJson) continue;
     // Readers of JSON keep only one member of a name.
-    const std::string wanted = with_valid_utf8(name);
+    const std::string wanted = base::with_valid_utf8(name);
     name = wanted;
     for (int i = 2; !taken.insert(name).second; ++i) name = wanted + "_" + std::to_string(i);
     std::string quoted;
@@ -109,7 +105,7 @@ void ResultText::add(std::span<const sql::Value> row, std::string& out) {
   for (const sql::Value& value : row) cells.push_back(table_cell(value));
   if (head_written_) return add_table_line(cells, out);
   for (std::size_t i = 0; i < cells.size(); ++i) {
-    widths_[i] = std::max(widths_[i], std::min(characters_in(cells[i]), kPaddedWidthMax));
+    widths_[i] = std::max(widths_[i], std::min(base::utf8_length(cells[i]), kPaddedWidthMax));
     if (is_spelled(row[i]) || row[i].type == CellType::kBlob) has_text_[i] = true;
     held_bytes_ += cells[i].size();
   }
@@ -145,7 +141,7 @@ void ResultText::add_head(std::string& out) {
 
 void ResultText::add_table_line(const std::vector<std::string>& cells, std::string& out) const {
   for (std::size_t i = 0; i < cells.size(); ++i) {
-    const std::size_t space = widths_[i] - std::min(widths_[i], characters_in(cells[i]));
+    const std::size_t space = widths_[i] - std::min(widths_[i], base::utf8_length(cells[i]));
     if (i > 0) out += "  ";
     if (!has_text_[i]) out.append(space, ' ');
     out += cells[i];
@@ -171,7 +167,7 @@ void ResultText::add_json(std::span<const sql::Value> row, std::string& out) con
     const sql::Value& value = row[i];
     out += i == 0 ? '{' : ',';
     out += columns_[i];
-    const bool text = is_spelled(value) && is_utf8(base::as_bytes(value.bytes));
+    const bool text = is_spelled(value) && base::is_valid_utf8(value.bytes);
     if (!text && (is_spelled(value) || value.type == CellType::kBlob)) {
       out += "_base64\":\"" + base::to_base64(value.bytes) + '"';
       continue;

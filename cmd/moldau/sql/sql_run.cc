@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/result.h"
+#include "base/text_file.h"
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/registry_options.h"
@@ -299,11 +300,12 @@ void cancel_sql_at_signals() {
 }
 
 int run_sql(rt::Loop& client_loop, const SqlPlan& plan, std::string text) {
-  if (text.starts_with("\xEF\xBB\xBF")) text.erase(0, 3);
-  if (text.contains('\0')) {
-    print_error("the query has zero bytes, as a file in UTF-16 does; save it as UTF-8");
+  auto decoded = base::decode_text_file(text);
+  if (!decoded) {
+    print_error("the query " + decoded.error());
     return kExitUsage;
   }
+  text = std::move(*decoded);
   if (has_comment_ended_by_cr(text)) {
     print_error(
         "the query ends its lines with CR alone, so a comment would hide all that follows it; "

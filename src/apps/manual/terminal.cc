@@ -5,6 +5,8 @@
 #include <ranges>
 #include <vector>
 
+#include "base/utf8.h"
+
 namespace moldau::manual {
 namespace {
 
@@ -14,13 +16,9 @@ constexpr std::size_t kColumnGap = 2;
 
 // In characters of UTF-8, without escape codes.
 std::size_t width_of(std::string_view text) {
-  std::size_t width = 0;
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    if (text[at] == '\x1b') {
-      at = text.find('m', at);
-    } else if ((static_cast<unsigned char>(text[at]) & 0xC0U) != 0x80) {
-      ++width;
-    }
+  std::size_t width = base::utf8_length(text);
+  for (std::size_t at = 0; (at = text.find('\x1b', at)) != std::string_view::npos; ++at) {
+    width -= text.find('m', at) + 1 - at;
   }
   return width;
 }

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/text_file.h"
+#include "base/utf8.h"
 #include "http/http.h"
 #include "metrics/fake_admin_test.h"
 #include "metrics/metrics.h"

@@ -4,6 +4,8 @@
 #include <charconv>
 #include <cmath>
 
+#include <fmt/core.h>
+
 #include "base/utf8.h"
 
 namespace moldau::console {
@@ -26,7 +28,7 @@ void append_escaped(std::string& out, std::string_view value) {
     const std::size_t bytes = looks_replaced(value) ? 0 : base::utf8_character_bytes(value);
     if (bytes == 0) {
       const unsigned byte = static_cast<unsigned char>(c);
-      out.append(base::kUtf8Replacement).append({kHexDigits[byte >> 4U], kHexDigits[byte & 15U]});
+      out.append(base::kUtf8Replacement).append(fmt::format("{:02X}", byte));
     } else if (c == '\n') {
       out += "\\n";
     } else {

@@ -24,7 +24,7 @@ void append_with_size(const std::optional<base::Bytes>& bytes, base::ByteBuffer&
 }
 
 void append_quoted(std::string_view text, std::string& out) {
-  base::append_json_string(out, text, {.short_escapes = ""});
+  base::append_json_string(out, text, base::JsonEscapes::kNeededAsNumbers);
 }
 
 }  // namespace

@@ -52,9 +52,7 @@ std::string audit_json(base::Timestamp time, base::BrokerId node,
   for (const auto& [name, text] : fields) {
     if (text.empty()) continue;
     json += ",\"" + std::string(name) + "\":";
-    base::append_json_string(
-        json, text,
-        {.short_escapes = "", .escape_delete = true, .escape_c1 = true, .escape_direction = true});
+    base::append_json_string(json, text, base::JsonEscapes::kAllControls);
   }
   return json + "}";
 }

@@ -38,7 +38,7 @@ TEST(AuditTopic, SaysWhoWasDeniedWhatAndWhy) {
   deny_a_write(node, "a\"\n\xff", "t");
   const std::string trail = audit_topic_of(node);
   EXPECT_TRUE(trail.contains(
-      R"("event":"denial","principal":"User:a\"\u000a)"
+      R"("event":"denial","principal":"User:a\"\n)"
       "\xef\xbf\xbd"
       R"(","address":"10.0.0.1","listener":"PLAINTEXT","client":"test","request":"Produce",)"
       R"("operation":"write","resource":"topic:t","detail":"the resource has no ACL, and )"))

@@ -2,18 +2,7 @@
 // log or on a terminal. Any thread.
 #pragma once
 
-#include <string_view>
-
 namespace moldau::base {
-
-// Returns the code point of `character`, which must be one complete UTF-8 sequence.
-[[nodiscard]] constexpr char32_t code_point(std::string_view character) {
-  char32_t code = static_cast<unsigned char>(character[0]);
-  if (character.size() > 1) code &= 0x7fU >> character.size();
-  for (const char next : character.substr(1))
-    code = code << 6 | (static_cast<char32_t>(next) & 0x3f);
-  return code;
-}
 
 // Whether the code point is in Unicode's Bidi_Control, or is the line or paragraph separator.
 [[nodiscard]] constexpr bool is_direction_code(char32_t code) {

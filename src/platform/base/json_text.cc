@@ -21,20 +21,19 @@ bool is_plain_word(const char* bytes) {
   return (special & (kOnes * 0x80)) == 0;
 }
 
-bool needs_json_escape(std::string_view character, const JsonStyle& style) {
+bool needs_json_escape(std::string_view character, JsonEscapes escapes) {
   const auto first = static_cast<unsigned char>(character[0]);
-  if (first == 0xc2) return style.escape_c1 && static_cast<unsigned char>(character[1]) < 0xa0;
-  if (first > 0xc2) return style.escape_direction && is_direction_code(code_point(character));
-  return first < ' ' || first == '"' || first == '\\' || (first == 0x7f && style.escape_delete);
+  if (first < 0x7f) return first < ' ' || first == '"' || first == '\\';
+  return escapes == JsonEscapes::kAllControls && is_control_code(code_point(character));
 }
 
-void append_json_escape(std::string& out, char32_t c, const JsonStyle& style) {
+void append_json_escape(std::string& out, char32_t c, JsonEscapes escapes) {
   constexpr std::string_view kDigits = "0123456789abcdef";
   constexpr std::string_view kShort = "\"\\\n\r\t";
   constexpr std::string_view kLetters = "\"\\nrt";
   out += '\\';
   const std::size_t at = c < 0x80 ? kShort.find(static_cast<char>(c)) : std::string_view::npos;
-  if (at != std::string_view::npos && (c >= ' ' || style.short_escapes.contains(kShort[at]))) {
+  if (at != std::string_view::npos && (c >= ' ' || escapes != JsonEscapes::kNeededAsNumbers)) {
     out += kLetters[at];
     return;
   }
@@ -44,7 +43,7 @@ void append_json_escape(std::string& out, char32_t c, const JsonStyle& style) {
 
 }  // namespace
 
-bool append_json_string(std::string& out, std::string_view bytes, const JsonStyle& style) {
+bool append_json_string(std::string& out, std::string_view bytes, JsonEscapes escapes) {
   bool exact = true;
   out += '"';
   std::size_t copied = 0;
@@ -55,7 +54,7 @@ bool append_json_string(std::string& out, std::string_view bytes, const JsonStyl
     }
     const auto c = static_cast<unsigned char>(bytes[at]);
     const std::size_t size = c < 0x80 ? 1 : utf8_character_bytes(bytes.substr(at));
-    if (size > 0 && !needs_json_escape(bytes.substr(at, size), style)) {
+    if (size > 0 && !needs_json_escape(bytes.substr(at, size), escapes)) {
       at += size;
       continue;
     }
@@ -63,9 +62,9 @@ bool append_json_string(std::string& out, std::string_view bytes, const JsonStyl
     at += size > 0 ? size : 1;
     copied = at;
     if (size > 0) {
-      append_json_escape(out, code_point(bytes.substr(at - size, size)), style);
+      append_json_escape(out, code_point(bytes.substr(at - size, size)), escapes);
     } else {
-      out += style.replacement;
+      out += kUtf8Replacement;
       exact = false;
     }
   }

@@ -1,19 +1,34 @@
 #include "base/text_file.h"
 
+#include <algorithm>
 #include <utility>
 
+#include <boost/nowide/utf/utf.hpp>
+#include <fmt/core.h>
+
+#include "base/result.h"
 #include "base/utf8.h"
 
 namespace moldau::base {
 namespace {
 
-// Settings and names begin with ASCII, which has a zero in every second byte of UTF-16.
-TextEncoding guess_utf16(std::string_view bytes) {
-  if (bytes.size() < 4) return TextEncoding::kBytes;
-  const auto zero = [&](std::size_t at) { return bytes[at] == '\0'; };
-  if (!zero(0) && zero(1) && !zero(2) && zero(3)) return TextEncoding::kUtf16Little;
-  if (zero(0) && !zero(1) && zero(2) && !zero(3)) return TextEncoding::kUtf16Big;
-  return TextEncoding::kBytes;
+constexpr std::size_t kCharacterBytesMax = 4;
+
+// Appends the whole characters at the start of `bytes`, and returns how many bytes they have.
+std::size_t append_from_utf16(std::string_view bytes, bool is_big, std::string& text) {
+  namespace utf = boost::nowide::utf;
+  std::u16string units(bytes.size() / 2, u'\0');
+  for (std::size_t i = 0; i < units.size(); ++i) {
+    const auto first = static_cast<unsigned char>(bytes[2 * i]);
+    const auto second = static_cast<unsigned char>(bytes[2 * i + 1]);
+    units[i] = static_cast<char16_t>(is_big ? first << 8U | second : second << 8U | first);
+  }
+  for (auto at = units.cbegin();;) {
+    const auto used = static_cast<std::size_t>(at - units.cbegin());
+    const char32_t code = utf::utf_traits<char16_t>::decode(at, units.cend());
+    if (!utf::is_valid_codepoint(code)) return 2 * used;
+    append_utf8(text, code);
+  }
 }
 
 }  // namespace
@@ -29,84 +44,78 @@ ByteOrderMark byte_order_mark(std::string_view start) {
   return {};
 }
 
-void Utf16Decoder::append(std::string_view bytes, std::string& utf8) {
-  for (const char c : bytes) {
-    const std::uint32_t byte = static_cast<unsigned char>(c);
-    has_byte_ = !has_byte_;
-    if (has_byte_) {
-      byte_ = byte;
-    } else {
-      append_unit(big_ ? (byte_ << 8U) | byte : (byte << 8U) | byte_, utf8);
-    }
+std::expected<void, std::string> TextDecoder::append(std::string_view bytes, bool is_last,
+                                                     std::string& text) {
+  std::string joined = std::exchange(pending_, {});
+  if (!joined.empty()) bytes = joined.append(bytes);
+  // A line that is typed must not wait for the next one.
+  const auto waits_for_more = [&] {
+    if (is_last || bytes.size() >= kCharacterBytesMax) return false;
+    if (!is_utf16() && bytes.contains('\n')) return false;
+    pending_ = bytes;
+    return true;
+  };
+  if (!encoding_) {
+    if (waits_for_more()) return {};
+    const ByteOrderMark mark = byte_order_mark(bytes);
+    encoding_ = mark.encoding;
+    bytes.remove_prefix(mark.bytes);
   }
-}
-
-void Utf16Decoder::append_unit(std::uint32_t unit, std::string& utf8) {
-  const bool is_high = unit >= 0xd800 && unit < 0xdc00;
-  const bool is_low = unit >= 0xdc00 && unit < 0xe000;
-  const std::uint32_t high = std::exchange(high_, is_high ? unit : 0);
-  if (high != 0 && is_low) {
-    append_utf8(utf8, 0x10000 + ((high - 0xd800) << 10U) + (unit - 0xdc00));
-    return;
+  if (encoding_ == TextEncoding::kUtf32) {
+    return std::unexpected("is UTF-32; convert it with iconv -f UTF-32 -t UTF-8");
   }
-  if (high != 0 || is_low) utf8 += kUtf8Replacement;
-  if (!is_high && !is_low) append_utf8(utf8, unit);
-}
-
-std::expected<std::string, std::string> decode_text_file(std::string_view bytes) {
-  const ByteOrderMark mark = byte_order_mark(bytes);
-  const TextEncoding encoding = mark.bytes > 0 ? mark.encoding : guess_utf16(bytes);
-  bytes.remove_prefix(mark.bytes);
-  if (encoding == TextEncoding::kUtf32) return std::unexpected("is UTF-32; save it as UTF-8");
-  if (encoding == TextEncoding::kBytes || encoding == TextEncoding::kUtf8) {
-    if (is_valid_utf8(bytes)) return std::string(bytes);
-    if (encoding == TextEncoding::kBytes) return latin1_to_utf8(bytes);
-    return std::unexpected("is marked as UTF-8 but holds other bytes; save it as UTF-8");
-  }
-  Utf16Decoder decoder(encoding);
-  std::string text;
-  decoder.append(bytes, text);
-  if (decoder.complete()) return text;
-  return std::unexpected("is UTF-16 and ends inside a character; save it as UTF-8");
-}
-
-void append_utf8(std::string& text, std::uint32_t code_point) {
-  const auto add = [&](std::uint32_t byte) { text.push_back(static_cast<char>(byte)); };
-  const auto add_bits = [&](unsigned shift) { add(0x80U | ((code_point >> shift) & 0x3fU)); };
-  if (code_point < 0x80) {
-    add(code_point);
-    return;
-  }
-  if (code_point < 0x800) {
-    add(0xc0U | (code_point >> 6U));
-  } else if (code_point < 0x10000) {
-    add(0xe0U | (code_point >> 12U));
-    add_bits(6);
+  const std::size_t before = text.size();
+  if (is_utf16()) {
+    bytes.remove_prefix(append_from_utf16(bytes, encoding_ == TextEncoding::kUtf16Big, text));
   } else {
-    add(0xf0U | (code_point >> 18U));
-    add_bits(12);
-    add_bits(6);
+    text += bytes.substr(0, rule_ == TextRule::kAnyBytes ? bytes.size() : valid_utf8_bytes(bytes));
+    bytes.remove_prefix(text.size() - before);
   }
-  add_bits(0);
+  const std::size_t zero = find_refused_zero(std::string_view(text).substr(before));
+  if (zero != std::string::npos) text.resize(before + zero);
+  const std::string_view fresh = std::string_view(text).substr(before);
+  line_feeds_ += static_cast<std::uint64_t>(std::ranges::count(fresh, '\n'));
+  if (line_feeds_ == 0) returns_ += static_cast<std::uint64_t>(std::ranges::count(fresh, '\r'));
+  if (zero == std::string::npos && (bytes.empty() || waits_for_more())) return {};
+  return std::unexpected(fault(zero != std::string::npos));
 }
 
-bool is_valid_utf8(std::string_view text) {
-  // Most text is ASCII, and the compiler turns this loop into a few vector instructions.
-  unsigned char bits = 0;
-  for (const char c : text) bits |= static_cast<unsigned char>(c);
-  if (bits < 0x80) return true;
-  while (!text.empty()) {
-    const std::size_t bytes = utf8_character_bytes(text);
-    if (bytes == 0) return false;
-    text.remove_prefix(bytes);
-  }
-  return true;
+std::size_t TextDecoder::find_refused_zero(std::string_view fresh) const {
+  if (rule_ == TextRule::kNoZero) return fresh.find('\0');
+  if (rule_ != TextRule::kNoZeroInFirstLine || line_feeds_ > 0) return std::string::npos;
+  return fresh.substr(0, fresh.find('\n')).find('\0');
 }
 
-std::string latin1_to_utf8(std::string_view bytes) {
+// It shows no byte of the file, which may hold a password.
+std::string TextDecoder::fault(bool is_zero) const {
+  const std::uint64_t line = 1 + (line_feeds_ > 0 ? line_feeds_ : returns_);
+  if (is_zero) {
+    return fmt::format(
+        "has a zero byte in line {}, as UTF-16 without a byte order mark has; convert it from its "
+        "encoding, as with iconv -f UTF-16LE -t UTF-8",
+        line);
+  }
+  if (encoding_ == TextEncoding::kBytes) {
+    return fmt::format(
+        "is not UTF-8 in line {}; convert it from its encoding, as with iconv -f WINDOWS-1252 -t "
+        "UTF-8",
+        line);
+  }
+  return fmt::format(
+      "is marked as {0}, but line {1} has a broken character; correct that line, or drop such "
+      "characters with iconv -c -f {0} -t UTF-8",
+      is_utf16() ? "UTF-16" : "UTF-8", line);
+}
+
+std::expected<std::string, std::string> decode_text_file(std::string_view bytes, TextRule rule) {
   std::string text;
-  for (const char c : bytes) append_utf8(text, static_cast<unsigned char>(c));
+  TRY(TextDecoder(rule).append(bytes, true, text));
   return text;
+}
+
+std::expected<std::string, std::string> decode_properties_file(std::string_view bytes) {
+  const bool is_latin1 = byte_order_mark(bytes).bytes == 0 && !is_valid_utf8(bytes);
+  return decode_text_file(is_latin1 ? latin1_to_utf8(bytes) : bytes, TextRule::kNoZeroInFirstLine);
 }
 
 }  // namespace moldau::base

@@ -1,10 +1,9 @@
 #include "config/properties.h"
 
 #include <algorithm>
-#include <charconv>
-#include <system_error>
 #include <utility>
 
+#include "base/json_escapes.h"
 #include "base/text_file.h"
 
 namespace moldau::config {
@@ -63,36 +62,15 @@ class LineReader {
   bool continued_ = false;
 };
 
-std::optional<std::uint32_t> hex4(std::string_view text) {
-  if (text.size() < 4) return std::nullopt;
-  std::uint32_t code = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + 4, code, 16);
-  if (error != std::errc() || end != text.data() + 4) return std::nullopt;
-  return code;
-}
-
-// Text after a backslash-u; nothing when it is not four hexadecimal digits. Surrogate pairs become
-// one character; half a pair becomes U+FFFD.
-bool unescape_unicode(std::string_view& text, std::string& out) {
-  const auto first = hex4(text);
-  if (!first) return false;
-  text.remove_prefix(4);
-  const bool high = *first >= 0xD800 && *first < 0xDC00;
-  if (high && text.starts_with("\\u")) {
-    const auto second = hex4(text.substr(2));
-    if (second && *second >= 0xDC00 && *second < 0xE000) {
-      text.remove_prefix(6);
-      base::append_utf8(out, 0x10000 + ((*first - 0xD800) << 10) + (*second - 0xDC00));
-      return true;
-    }
-  }
-  const bool half = *first >= 0xD800 && *first < 0xE000;
-  base::append_utf8(out, half ? 0xFFFD : *first);
-  return true;
-}
-
 bool unescape(std::string_view text, std::string& out) {
   while (!text.empty()) {
+    if (text.starts_with("\\u")) {
+      // JSON has the same escape. One that lacks its four digits uses only the backslash.
+      const std::size_t used = base::append_json_escape(out, text);
+      if (used == 1) return false;
+      text.remove_prefix(used);
+      continue;
+    }
     const char c = text.front();
     text.remove_prefix(1);
     if (c != '\\' || text.empty()) {
@@ -102,9 +80,6 @@ bool unescape(std::string_view text, std::string& out) {
     const char escaped = text.front();
     text.remove_prefix(1);
     switch (escaped) {
-      case 'u':
-        if (!unescape_unicode(text, out)) return false;
-        break;
       case 't':
         out.push_back('\t');
         break;
@@ -205,7 +180,7 @@ std::expected<Properties, PropertiesError> Properties::parse(std::string_view te
                                                       std::to_string(kPropertiesBytesMax) +
                                                       " bytes, which no file of settings has"});
   }
-  const auto decoded = base::decode_text_file(text);
+  const auto decoded = base::decode_properties_file(text);
   if (!decoded) {
     return std::unexpected(PropertiesError{.line = 0, .message = "the file " + decoded.error()});
   }

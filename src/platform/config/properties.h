@@ -1,7 +1,7 @@
 // Reads and writes Java's .properties syntax, which server.properties, meta.properties and
 // client files use: `key=value`, `key: value` or `key value`; # and ! comments; backslash escapes,
-// \uXXXX and continuation lines. A later duplicate of a key wins. The file may be UTF-8, UTF-16 or
-// Latin-1, with or without a byte order mark; keys and values are UTF-8.
+// \uXXXX and continuation lines. A later duplicate of a key wins. The file may be UTF-8, Latin-1,
+// or UTF-16 with a byte order mark; keys and values are UTF-8.
 // Pure; any loop. Source: java.util.Properties.
 #pragma once
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/result.h"
-#include "base/text_file.h"
+#include "base/utf8.h"
 #include "security/sasl_text.h"
 
 namespace moldau::security {

@@ -7,7 +7,7 @@
 #include "base/base64.h"
 #include "base/number_text.h"
 #include "base/result.h"
-#include "base/text_file.h"
+#include "base/utf8.h"
 #include "security/sasl_text.h"
 
 namespace moldau::security {

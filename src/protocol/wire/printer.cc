@@ -96,8 +96,7 @@ void Printer::value(const base::ByteChain& records) {
 
 void Printer::quoted(std::string_view text) {
   std::string escaped;
-  base::append_json_string(escaped, text,
-                           {.short_escapes = "", .escape_delete = true, .replacement = "\\ufffd"});
+  base::append_json_string(escaped, text, base::JsonEscapes::kAllControls);
   append(escaped);
 }
 

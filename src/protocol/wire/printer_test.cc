@@ -27,7 +27,7 @@ TEST(PrinterTest, OneLineOfText) {
                                 .error_code = ErrorCode::kNotLeaderOrFollower,
                                 .base_offset = base::Offset(-1)}}});
   EXPECT_EQ(printed(response, 3, PrintStyle::kText),
-            "ProduceResponse(responses=[TopicProduceResponse(name=\"a\\\"b\\u000a\", "
+            "ProduceResponse(responses=[TopicProduceResponse(name=\"a\\\"b\\n\", "
             "partition_responses=[PartitionProduceResponse(index=3, "
             "error_code=NOT_LEADER_OR_FOLLOWER, base_offset=-1, log_append_time_ms=-1)])], "
             "throttle_time_ms=0)");
@@ -60,14 +60,14 @@ TEST(PrinterTest, MalformedTextIsReplacedAndTheRestKept) {
   for (const std::string_view whole : {"\xC5\x99", "\xE2\x82\xAC", "\xF0\x9F\x8C\x8A"}) {
     EXPECT_EQ(name_of(whole), start + std::string(whole) + '"');
     const std::string cut(whole.substr(0, whole.size() - 1));
-    EXPECT_EQ(name_of(cut + "z").substr(0, start.size() + 6), start + R"(\ufffd)");
+    EXPECT_EQ(name_of(cut + "z").substr(0, start.size() + 3), start + "\ufffd");
     EXPECT_TRUE(name_of(cut + "z").ends_with("z\""));
   }
   // A lone continuation, an overlong form, a surrogate, beyond U+10FFFF.
-  EXPECT_EQ(name_of("a\x80z"), start + R"(a\ufffdz")");
-  EXPECT_EQ(name_of("\xC0\x80"), start + R"(\ufffd\ufffd")");
-  EXPECT_EQ(name_of("\xED\xA0\x80"), start + R"(\ufffd\ufffd\ufffd")");
-  EXPECT_EQ(name_of("\xF4\x90\x80\x80"), start + R"(\ufffd\ufffd\ufffd\ufffd")");
+  EXPECT_EQ(name_of("a\x80z"), start + "a\ufffdz\"");
+  EXPECT_EQ(name_of("\xC0\x80"), start + "\ufffd\ufffd\"");
+  EXPECT_EQ(name_of("\xED\xA0\x80"), start + "\ufffd\ufffd\ufffd\"");
+  EXPECT_EQ(name_of("\xF4\x90\x80\x80"), start + "\ufffd\ufffd\ufffd\ufffd\"");
 }
 
 TEST(PrinterTest, FieldsOfOtherVersionsAreLeftOut) {

@@ -9,6 +9,7 @@
 #include "base/json_escapes.h"
 #include "base/json_text.h"
 #include "base/number_text.h"
+#include "base/utf8.h"
 #include "serde/framing.h"
 
 namespace moldau::sql::internal {

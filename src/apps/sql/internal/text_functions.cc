@@ -8,7 +8,6 @@
 
 #include "base/json_escapes.h"
 #include "base/result.h"
-#include "base/text_file.h"
 #include "base/utf8.h"
 #include "pattern/search.h"
 #include "sql/internal/functions.h"
@@ -136,8 +135,8 @@ Result<void> find_position(Functions& functions, const Call& call) {
   const std::string_view text = call.text(0);
   const std::size_t at = text.find(call.text(1));
   if (at != text.npos) {
-    const auto counts = [&](char byte) { return in_bytes || (byte & 0xC0) != 0x80; };
-    sqlite3_result_int64(call.result, std::ranges::count_if(text.substr(0, at), counts) + 1);
+    const std::size_t before = in_bytes ? at : base::utf8_length(text.substr(0, at));
+    sqlite3_result_int64(call.result, static_cast<std::int64_t>(before) + 1);
     return {};
   }
   sqlite3_result_int(call.result, 0);
@@ -238,8 +237,7 @@ Result<void> concatenate(bool separated, const Call& call) {
 // `letter` is one character of UTF-8 beyond ASCII.
 void append_in_case(std::string& out, std::string_view letter, bool upper) {
   static const locale_t unicode = ::newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
-  wint_t code = static_cast<unsigned char>(letter[0]) & (0x7FU >> letter.size());
-  for (const char byte : letter.substr(1)) code = code << 6 | (static_cast<wint_t>(byte) & 0x3F);
+  wint_t code = base::code_point(letter);
   if (unicode != nullptr) code = upper ? ::towupper_l(code, unicode) : ::towlower_l(code, unicode);
   base::append_utf8(out, code);
 }

@@ -176,18 +176,7 @@ std::unexpected<console::Response> refusal(const std::string& what, wire::ErrorC
 }
 
 std::string json_text(const json::object& document) {
-  const std::string written = json::serialize(document);
-  std::string text;
-  text.reserve(written.size());
-  for (std::string_view rest = written; !rest.empty();) {
-    const auto ascii = std::ranges::find_if(rest, [](char byte) { return (byte & 0x80) != 0; });
-    const std::size_t bytes = ascii == rest.begin()
-                                  ? base::utf8_character_bytes(rest)
-                                  : static_cast<std::size_t>(ascii - rest.begin());
-    text += bytes == 0 ? base::kUtf8Replacement : rest.substr(0, bytes);
-    rest.remove_prefix(std::max<std::size_t>(bytes, 1));
-  }
-  return text;
+  return base::with_valid_utf8(json::serialize(document));
 }
 
 json::value if_known(std::int64_t number) {

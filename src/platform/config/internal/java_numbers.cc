@@ -22,11 +22,7 @@ constexpr std::array<std::uint32_t, 37> kDigitZeros = {
 std::optional<char> take_digit(std::string_view& text) {
   const std::size_t bytes = base::utf8_character_bytes(text);
   if (bytes == 0) return std::nullopt;
-  std::uint32_t code = static_cast<unsigned char>(text[0]);
-  if (bytes > 1) code &= 0x7fU >> bytes;
-  for (const char c : text.substr(1, bytes - 1)) {
-    code = (code << 6U) | (static_cast<unsigned char>(c) & 0x3fU);
-  }
+  const std::uint32_t code = base::code_point(text);
   text.remove_prefix(bytes);
   for (const std::uint32_t zero : kDigitZeros) {
     if (code >= zero && code < zero + 10) return static_cast<char>('0' + (code - zero));

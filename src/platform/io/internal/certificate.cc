@@ -5,20 +5,11 @@
 
 #include <openssl/x509v3.h>
 
+#include "base/bytes.h"
 #include "rt/net.h"
 
 namespace moldau::io::internal {
 namespace {
-
-std::string hex_digits(std::string_view bytes) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (const char byte : bytes) {
-    text += kDigits[static_cast<unsigned char>(byte) >> 4];
-    text += kDigits[static_cast<unsigned char>(byte) & 15U];
-  }
-  return text;
-}
 
 std::string_view name_keyword(int nid) {
   switch (nid) {
@@ -76,7 +67,7 @@ std::string name_part(const X509_NAME_ENTRY* entry) {
     OBJ_obj2txt(number.data(), static_cast<int>(number.size()), object, 1);
     if (text.empty()) text = number.data();
     const int encoded = i2d_ASN1_PRINTABLE(value, &bytes);
-    text += "=#" + hex_digits(text_of(bytes, encoded));
+    text += "=#" + base::to_hex(base::as_bytes(text_of(bytes, encoded)));
   }
   OPENSSL_free(bytes);
   return text;
@@ -145,7 +136,7 @@ bool has_signed(X509* issuer, X509* certificate) {
 rt::Certificate describe_certificate(const X509* certificate) {
   return {.subject = java_name(X509_get_subject_name(certificate)),
           .issuer = java_name(X509_get_issuer_name(certificate)),
-          .serial = hex_digits(text_of(X509_get0_serialNumber(certificate))),
+          .serial = base::to_hex(base::as_bytes(text_of(X509_get0_serialNumber(certificate)))),
           .names = alternative_names(certificate),
           .valid_from = certificate_time(X509_get0_notBefore(certificate)),
           .valid_until = certificate_time(X509_get0_notAfter(certificate))};

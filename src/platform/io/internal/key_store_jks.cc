@@ -2,6 +2,7 @@
 // and all that. Each key is hidden by a stream of SHA-1 sums of its own password and a salt.
 #include <cstdint>
 
+#include <boost/nowide/utf/convert.hpp>
 #include <openssl/sha.h>
 
 #include "base/result.h"
@@ -53,22 +54,9 @@ std::string sha1_of(const std::string& bytes) {
 // Java's chars, high byte first.
 std::string java_chars(std::string_view utf8) {
   std::string chars;
-  const auto put = [&chars](std::uint32_t unit) {
-    chars += static_cast<char>(unit >> 8);
-    chars += static_cast<char>(unit);
-  };
-  for (std::size_t i = 0; i < utf8.size();) {
-    std::uint32_t point = static_cast<unsigned char>(utf8[i++]);
-    const int more = point >= 0xF0 ? 3 : point >= 0xE0 ? 2 : point >= 0xC0 ? 1 : 0;
-    if (more > 0) point &= 0x3FU >> more;
-    for (int k = 0; k < more && i < utf8.size(); ++k) {
-      point = point << 6 | (static_cast<unsigned char>(utf8[i++]) & 0x3FU);
-    }
-    if (point >= 0x10000) {
-      put(0xD800 + ((point - 0x10000) >> 10));
-      point = 0xDC00 + (point & 0x3FF);
-    }
-    put(point);
+  for (const char16_t unit :
+       boost::nowide::utf::convert_string<char16_t>(utf8.begin(), utf8.end())) {
+    chars += {static_cast<char>(unit >> 8), static_cast<char>(unit)};
   }
   return chars;
 }

@@ -15,6 +15,7 @@
 
 #include "base/control_characters.h"
 #include "base/json_text.h"
+#include "base/utf8.h"
 #include "io/internal/clock.h"
 #include "io/internal/threads.h"
 
@@ -43,9 +44,7 @@ void append_escaped(std::string& out, std::string_view text) {
 }
 
 void append_quoted(std::string& out, std::string_view text) {
-  base::append_json_string(
-      out, text.substr(0, kLineBytesMax),
-      {.short_escapes = "\n", .escape_delete = true, .escape_c1 = true, .escape_direction = true});
+  base::append_json_string(out, text.substr(0, kLineBytesMax), base::JsonEscapes::kAllControls);
 }
 
 std::string formatted_time(base::Timestamp at, bool local, const char* format) {

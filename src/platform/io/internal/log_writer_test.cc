@@ -40,7 +40,7 @@ TEST(LogWriter, ALineStaysALine) {
 TEST(LogWriter, WritesJson) {
   EXPECT_EQ(json_line(kAt, base::LogLevel::kWarn, "io", {"a \"b\" \\ \t\n", {}}),
             "{\"time\":\"2026-01-02T03:04:05.678Z\",\"level\":\"WARN\",\"module\":\"io\","
-            "\"message\":\"a \\\"b\\\" \\\\ \\u0009\\n\"}\n");
+            "\"message\":\"a \\\"b\\\" \\\\ \\t\\n\"}\n");
 }
 
 TEST(LogWriter, WritesNamedValuesAsFieldsOfJson) {

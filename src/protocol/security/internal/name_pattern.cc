@@ -6,6 +6,7 @@
 
 #include <re2/re2.h>
 
+#include "base/utf8.h"
 #include "pattern/pattern.h"
 
 namespace moldau::security::internal {
@@ -100,10 +101,12 @@ void change_case(std::string& name, bool to_upper) {
       name[i] = static_cast<char>(in_case(byte, to_upper));
     } else if (to_upper && name.compare(i, 2, "ß") == 0) {
       name.replace(i++, 2, "SS");
-    } else if (byte >= 0xC2 && byte < 0xE0 && i + 1 < name.size() && (name[i + 1] & 0xC0) == 0x80) {
-      const int point = in_case((byte & 0x1F) << 6 | (name[i + 1] & 0x3F), to_upper);
-      name[i] = static_cast<char>(0xC0 | point >> 6);
-      name[++i] = static_cast<char>(0x80 | (point & 0x3F));
+    } else if (const std::string_view rest = std::string_view(name).substr(i);
+               base::utf8_character_bytes(rest) == 2) {
+      const int point = in_case(static_cast<int>(base::code_point(rest)), to_upper);
+      std::string letter;
+      base::append_utf8(letter, static_cast<char32_t>(point));
+      name.replace(i++, 2, letter);
     }
   }
 }

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/endian.h"
-#include "base/text_file.h"
+#include "base/utf8.h"
 #include "serde/avro/branches.h"
 #include "serde/avro/connect.h"
 #include "serde/avro/logical.h"

@@ -7,6 +7,7 @@
 
 #include "base/endian.h"
 #include "base/result.h"
+#include "base/utf8.h"
 #include "serde/avro/branches.h"
 #include "serde/avro/connect.h"
 #include "serde/avro/logical.h"
@@ -17,13 +18,8 @@ namespace moldau::serde::avro {
 namespace {
 
 Result<std::string> latin1_bytes(std::string_view text) {
-  std::string bytes;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const auto lead = static_cast<unsigned char>(text[i]);
-    if (lead > 0xc3) return refuse("A default of bytes has only characters up to U+00FF.");
-    bytes += lead < 0x80 ? text[i] : static_cast<char>(lead << 6 | (text[++i] & 0x3f));
-  }
-  return bytes;
+  if (auto bytes = base::utf8_to_latin1(text)) return std::move(*bytes);
+  return refuse("A default of bytes has only characters up to U+00FF.");
 }
 
 // A time as text or a decimal as a number, for a type that is printed as it is stored.

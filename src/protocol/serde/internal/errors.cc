@@ -24,8 +24,7 @@ void prepend(Error& error, std::string step) {
 
 std::string cited(std::string_view text) {
   std::string out;
-  base::append_json_string(out, text.substr(0, kCitedBytesMax),
-                           {.escape_delete = true, .escape_c1 = true, .escape_direction = true});
+  base::append_json_string(out, text.substr(0, kCitedBytesMax), base::JsonEscapes::kAllControls);
   if (text.size() > kCitedBytesMax) out += "...";
   return out;
 }

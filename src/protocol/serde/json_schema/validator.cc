@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/utf8.h"
+
 namespace moldau::serde::json_schema {
 namespace {
 
@@ -184,9 +186,7 @@ bool Validator::fits_number(const Node& node, const json::Value& value) {
 
 bool Validator::fits_string(const Node& node, const json::Value& value) {
   if (node.length.least > 0 || node.length.most < value.text.size()) {
-    const auto length =
-        std::ranges::count_if(value.text, [](char c) { return (c & 0xc0) != 0x80; });
-    if (!fits_count(node.length, static_cast<std::size_t>(length), "characters")) return false;
+    if (!fits_count(node.length, base::utf8_length(value.text), "characters")) return false;
   }
   return node.regex == nullptr || may_hold(matches(*node.regex, value.text)) || fail([&] {
            return error("{} does not match the pattern {}.", shown(value), cited(node.regex->text));

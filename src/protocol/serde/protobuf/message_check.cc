@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/result.h"
-#include "base/text_file.h"
+#include "base/utf8.h"
 #include "serde/internal/errors.h"
 #include "serde/protobuf/encoding.h"
 #include "serde/protobuf/messages.h"

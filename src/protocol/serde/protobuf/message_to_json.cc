@@ -12,7 +12,7 @@
 #include <fmt/core.h>
 
 #include "base/base64.h"
-#include "base/text_file.h"
+#include "base/utf8.h"
 #include "base/varint.h"
 #include "serde/avro/connect.h"
 #include "serde/avro/logical.h"

@@ -15,7 +15,7 @@
 
 #include <fmt/core.h>
 
-#include "base/text_file.h"
+#include "base/utf8.h"
 #include "serde/protobuf/source.h"
 
 namespace moldau::serde::protobuf {

@@ -7,7 +7,7 @@
 #include <fmt/core.h>
 
 #include "base/number_text.h"
-#include "base/text_file.h"
+#include "base/utf8.h"
 #include "serde/numbering.h"
 #include "serde/protobuf/indexes.h"
 #include "serde/protobuf/proto_text.h"
