@@ -206,12 +206,6 @@ rt::Task<int> delete_user(client::Cluster* cluster, const UserOptions* options) 
   co_return kExitDone;
 }
 
-template <rt::Task<int> (*kTask)(client::Cluster*, const UserOptions*)>
-[[clang::coro_wrapper]] rt::Task<int> user_task(client::Cluster& cluster,
-                                                const UserOptions& options) {
-  return kTask(&cluster, &options);
-}
-
 void add_user_name(CLI::App& command, UserOptions& options) {
   command.add_option("name", options.name, "The user, whose principal is User:NAME")->required();
   command
@@ -230,14 +224,13 @@ void add_user(CLI::App& app, Action& action) {
       "  moldau user list\n"
       "  moldau user delete alice");
 
-  CLI::App* command =
-      add_client_command(*user, "list", "Show the users and their mechanisms",
-                         std::make_shared<UserOptions>(), &user_task<list_users>, action);
+  CLI::App* command = add_client_command(*user, "list", "Show the users and their mechanisms",
+                                         std::make_shared<UserOptions>(), &list_users, action);
   command->footer("Example:\n  moldau user list --json");
 
   auto set = std::make_shared<UserOptions>();
-  command = add_client_command(*user, "set", "Add a user, or change a password", set,
-                               &user_task<set_user>, action);
+  command =
+      add_client_command(*user, "set", "Add a user, or change a password", set, &set_user, action);
   add_user_name(*command, *set);
   command->add_flag("--generate", set->generate, "Make a random password, and print it");
   command->add_option("--iterations", set->iterations, "How often the password is hashed")
@@ -251,7 +244,7 @@ void add_user(CLI::App& app, Action& action) {
   auto gone = std::make_shared<UserOptions>();
   command = add_client_command(*user, "delete",
                                "Delete a user's passwords and delegation tokens; its ACLs stay",
-                               gone, &user_task<delete_user>, action);
+                               gone, &delete_user, action);
   add_user_name(*command, *gone);
   command->footer("Example:\n  moldau user delete alice");
 }

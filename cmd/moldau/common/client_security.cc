@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "base/text_file.h"
 #include "client/login.h"
 #include "client/tls_keys.h"
@@ -61,17 +62,14 @@ std::expected<client::HeldTls, std::string> hold_command_tls(rt::TlsSettings tls
 namespace {
 
 std::string setting_in_capitals(const config::Properties& settings, std::string_view key) {
-  std::string text(config::trim(settings.get(key).value_or("")));
-  for (char& c : text) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
-  return text;
+  return base::upper(base::trim(settings.get(key).value_or("")));
 }
 
 // The file that a flag names, else the one that librdkafka's key names.
 void prefer_store(std::optional<rt::TlsStore>& store, const config::Properties& settings,
                   std::string_view key, std::pair<std::string_view, std::string_view> flag) {
   const bool by_flag = !flag.second.empty();
-  const std::string_view path =
-      by_flag ? flag.second : config::trim(settings.get(key).value_or(""));
+  const std::string_view path = by_flag ? flag.second : base::trim(settings.get(key).value_or(""));
   if (path.empty()) return;
   store = {.setting = std::string(by_flag ? flag.first : key),
            .path = std::string(path),
@@ -192,7 +190,7 @@ std::expected<WantedSecurity, std::string> wanted_security(config::Properties se
     TRY(apply_login_flags(settings, flags));
     config::Values& login = wanted.login.emplace();
     for (const auto& [key, property] : settings.entries()) {
-      login[key] = key == "sasl.password" ? property.value : config::trim(property.value);
+      login[key] = key == "sasl.password" ? property.value : base::trim(property.value);
     }
   }
   return wanted;

@@ -2,10 +2,12 @@
 
 #include <cstdlib>
 #include <fstream>
+#include <ranges>
 #include <sstream>
 #include <utility>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "base/text_file.h"
 #include "cmd/moldau/node/settings_file.h"
 #include "config/value.h"
@@ -22,8 +24,7 @@ std::optional<std::string> text_of_file(const std::string& path) {
 }
 
 std::string profile_names(const Profiles& profiles) {
-  std::string names;
-  for (const auto& [name, settings] : profiles) names += (names.empty() ? "" : ", ") + name;
+  const std::string names = base::join(std::views::keys(profiles));
   return names.empty() ? "none" : names;
 }
 
@@ -46,9 +47,9 @@ std::expected<config::Properties, std::string> with_references_resolved(config::
 std::optional<std::string_view> heading_name(std::string_view line) {
   const std::size_t close = line.find(']');
   if (close == std::string_view::npos) return std::nullopt;
-  const std::string_view rest = config::trim(line.substr(close + 1));
+  const std::string_view rest = base::trim(line.substr(close + 1));
   if (!rest.empty() && !std::string_view("#;!").contains(rest.front())) return std::nullopt;
-  return config::trim(line.substr(1, close - 1));
+  return base::trim(line.substr(1, close - 1));
 }
 
 bool goes_on_in_next_line(std::string_view line) {
@@ -79,7 +80,7 @@ std::expected<Profiles, std::string> parse_profiles(std::string_view text) {
   };
   while (!text.empty()) {
     const std::size_t end = std::min(text.find('\n'), text.size());
-    const std::string_view line = config::trim(text.substr(0, end));
+    const std::string_view line = base::trim(text.substr(0, end));
     text.remove_prefix(std::min(end + 1, text.size()));
     ++number;
     if (std::exchange(continued, goes_on_in_next_line(line)) || !line.starts_with('[')) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/base64.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/progress_line.h"
@@ -77,8 +78,8 @@ std::string verdict_sentence(const TopicVerdict& verdict) {
   if (!found && verdict.kind == TopicVerdict::Kind::kEqual && verdict.is_table &&
       verdict.outcome.newer_here > 0) {
     return printable(verdict.why) + (verdict.why.empty() ? "" : " ") +
-           std::to_string(verdict.outcome.newer_here) +
-           " key(s) have a later write here than at the source. The link in the other direction "
+           base::counted(verdict.outcome.newer_here, "key has", "keys have") +
+           " a later write here than at the source. The link in the other direction "
            "copies those: verify it there.";
   }
   if (!found) return printable(verdict.why);
@@ -144,8 +145,8 @@ rt::Task<int> verify_link(client::Cluster* cluster, const LinkOptions* options) 
   const auto unknown = std::ssize(*verdicts) - equal - excused - different;
   print_error(different + unknown == 0
                   ? "the link has no topic that can be compared"
-                  : std::to_string(different) + " topic(s) differ from their source, and " +
-                        std::to_string(unknown) + " could not be compared");
+                  : base::counted(different, "topic differs from its", "topics differ from their") +
+                        " source, and " + std::to_string(unknown) + " could not be compared");
   co_return kExitFailed;
 }
 

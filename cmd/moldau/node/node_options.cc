@@ -5,6 +5,7 @@
 #include <iostream>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/output.h"
@@ -71,7 +72,7 @@ void follow_encoded_directories(config::Properties& properties, std::vector<std:
                         "which is used; rename that directory while the node is stopped");
         dir = other;
       }
-      dirs.append(dirs.empty() ? "" : ",").append(dir);
+      base::append_listed(dirs, dir, ",");
     }
     if (notes.size() > notes_before) properties.set(key, dirs);
   }

@@ -10,6 +10,7 @@
 #include "base/iso_time.h"
 #include "base/json_text.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "cmd/moldau/records/json_members.h"
 
 namespace moldau::cmd::csv {
@@ -20,7 +21,7 @@ constexpr std::int64_t kAbbreviatedDigitsMin = 12;
 
 // Without case, spaces, hyphens and underscores.
 std::string folded_name(std::string_view name) {
-  std::string folded = lower_case(name);
+  std::string folded = base::lower(name);
   std::erase_if(folded, [](char letter) { return std::string_view(" -_").contains(letter); });
   return folded;
 }
@@ -68,7 +69,7 @@ bool is_number(std::string_view field) { return base::Digits::of(field).complete
 std::string_view literal_of(std::string_view field) {
   if (is_json_number(field)) return field;
   for (const std::string_view word : {"true", "false"}) {
-    if (field.size() == word.size() && lower_case(field) == word) return word;
+    if (field.size() == word.size() && base::lower(field) == word) return word;
   }
   return {};
 }
@@ -287,8 +288,8 @@ std::expected<std::string, std::string> JsonWriter::encode(std::span<std::string
 
 // False if the schema has refused each spelling of the field.
 bool JsonWriter::respell(Column& column, std::string& field, std::string_view error) {
-  if (column.given == Given::kBare && trimmed(field).size() < field.size()) {
-    field = std::string(trimmed(field));
+  if (column.given == Given::kBare && base::trim(field, kCsvPadding).size() < field.size()) {
+    field = std::string(base::trim(field, kCsvPadding));
     begin_field(column, field);
     return true;
   }
@@ -373,7 +374,7 @@ std::expected<void, std::string> JsonWriter::check_numbers(std::span<const std::
       doubts_.thousands = field;
     }
     if (doubts_.rounded.empty() && is_doubtful_integer(fields, at)) doubts_.rounded = field;
-    const std::string_view plain = trimmed(shown, "\"");
+    const std::string_view plain = base::trim(shown, "\"");
     const std::string why =
         column.is_time.value_or(false) ? misread_time_of(plain) : change_of(field, plain);
     if (why.empty()) continue;

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "cmd/moldau/records/csv_layout.h"
 
 namespace moldau::cmd::csv {
@@ -17,7 +18,7 @@ constexpr std::size_t kListedNamesMax = 10;
 
 bool is_any_word(std::string_view field, std::initializer_list<std::string_view> words) {
   return std::ranges::any_of(words, [field](std::string_view word) {
-    return field.size() == word.size() && lower_case(field) == word;
+    return field.size() == word.size() && base::lower(field) == word;
   });
 }
 
@@ -48,10 +49,8 @@ bool looks_like_second_header(std::span<const std::string> row, std::span<const 
 }
 
 std::string listed_names(std::span<const std::string> names) {
-  std::string list;
-  for (const std::string& name : names.first(std::min(names.size(), kListedNamesMax))) {
-    list += (list.empty() ? "" : ", ") + cited(name);
-  }
+  const std::string list =
+      base::join(names.first(std::min(names.size(), kListedNamesMax)), ", ", cited);
   return names.size() > kListedNamesMax ? list + " and more" : list;
 }
 
@@ -178,7 +177,7 @@ Reader::Result<bool> Reader::pass_titles() {
 
 Reader::Result<void> Reader::take_header() {
   for (const std::string& field : row_.fields) {
-    const std::string& name = header_.emplace_back(trimmed(field));
+    const std::string& name = header_.emplace_back(base::trim(field, kCsvPadding));
     if (name.empty()) continue;
     if (!known_names_.insert(name).second) {
       return fail(fmt::format("the header has the name {} twice; rename one column", cited(name)));
@@ -227,12 +226,12 @@ Reader::Result<void> Reader::check_header() {
 // Files that were joined with `cat` have a header each.
 Reader::Result<bool> Reader::repeats_header() {
   const auto is_name = [this](const std::string& field) {
-    return field.empty() || known_names_.contains(trimmed(field));
+    return field.empty() || known_names_.contains(base::trim(field, kCsvPadding));
   };
   if (!std::ranges::all_of(row_.fields, is_name)) return false;
   std::vector<std::string> names;
   for (const std::string& field : row_.fields) {
-    if (!field.empty()) names.emplace_back(trimmed(field));
+    if (!field.empty()) names.emplace_back(base::trim(field, kCsvPadding));
   }
   if (names == names_) {
     warn(WarningKind::kRepeatedHeader, line_, "the row repeats the header; such rows are skipped");
@@ -253,16 +252,16 @@ Reader::Result<void> Reader::take_fields() {
                    ? "put a value that holds a separator in quotes, or remove the last separator"
                    : "put a value that holds a separator in quotes";
     }
-    return fail(fmt::format("the row has {} field(s), and the header in line {} has {}; {}{}{}",
-                            row_.fields.size(), header_line_, header_.size(), advice,
-                            records_ == 0 ? ", and remove any title above the header" : "",
-                            escape_advice()));
+    return fail(fmt::format(
+        "the row has {}, and the header in line {} has {}; {}{}{}",
+        base::counted(row_.fields.size(), "field"), header_line_, header_.size(), advice,
+        records_ == 0 ? ", and remove any title above the header" : "", escape_advice()));
   }
   for (std::size_t i = 0, named = 0; i < header_.size(); ++i) {
     if (!header_[i].empty()) {
       given_[named] = row_.given[i];
       fields_[named++].swap(row_.fields[i]);
-    } else if (!trimmed(row_.fields[i]).empty()) {
+    } else if (!base::trim(row_.fields[i], kCsvPadding).empty()) {
       return fail(fmt::format(
           "column {} has the value {}, but no name in the header in line {}; name the column, or "
           "{}",

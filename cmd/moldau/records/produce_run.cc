@@ -132,8 +132,9 @@ void ProduceRun::take(const client::Delivery& delivery) {
 
 ClientResult<void> ProduceRun::with_failures(Result sent) {
   if (failed_batches_ > failures_.size()) {
-    failures_.back().message +=
-        "; " + human_count(failed_batches_ - failures_.size()) + " more batch(es) have failed";
+    const auto more = failed_batches_ - failures_.size();
+    failures_.back().message += "; " + human_count(more) + " more " +
+                                base::plural(more, "batch has", "batches have") + " failed";
   }
   if (!sent) failures_.push_back(std::move(sent).error());
   if (failures_.empty()) return {};

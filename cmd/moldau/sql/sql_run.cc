@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "base/text_file.h"
 #include "cmd/moldau/command.h"
 #include "cmd/moldau/common/output.h"
@@ -235,17 +236,11 @@ Typed read_sql_input(std::string& text) {
   return Typed::kFailed;
 }
 
-std::string_view without_space(std::string_view text) {
-  constexpr std::string_view kSpace = " \t\r\n";
-  text.remove_prefix(std::min(text.find_first_not_of(kSpace), text.size()));
-  return text.substr(0, text.find_last_not_of(kSpace) + 1);
-}
-
 // SQLite ends a comment only at an LF. Elsewhere a CR is a space, and does no harm.
 bool has_comment_ended_by_cr(std::string_view text) {
   for (std::size_t at = 0; (at = text.find("--")) != std::string_view::npos;) {
     const std::string_view comment = text.substr(at, text.find('\n', at) - at);
-    if (without_space(comment).contains('\r')) return true;
+    if (base::trim(comment, base::kWhitespace).contains('\r')) return true;
     text.remove_prefix(at + comment.size());
   }
   return false;
@@ -273,7 +268,7 @@ int prompt_for_sql(rt::Loop& loop, const SqlPlan& plan) {
     if (typed != Typed::kMore) std::cerr << "\n";
     if (typed == Typed::kEnd) break;
     if (typed == Typed::kInterrupted) text.clear();
-    std::string_view word = without_space(text);
+    std::string_view word = base::trim(text, base::kWhitespace);
     if (word.ends_with(';')) word.remove_suffix(1);
     if (word == ".quit" || word == ".exit" || word == "quit" || word == "exit") break;
     if (word == ".tables") {
@@ -286,7 +281,7 @@ int prompt_for_sql(rt::Loop& loop, const SqlPlan& plan) {
     while (const std::optional<std::string> statement = sql::take_statement(text)) {
       if (run_sql_statement(loop, plan, *statement) != kExitDone || sql_cancel.load()) text.clear();
     }
-    if (without_space(text).empty()) text.clear();
+    if (base::trim(text, base::kWhitespace).empty()) text.clear();
   }
   return kExitDone;
 }
@@ -327,7 +322,8 @@ int run_sql_from_input(rt::Loop& client_loop, const SqlPlan& plan) {
   Typed typed = Typed::kMore;
   while (typed == Typed::kMore) typed = read_sql_input(text);
   if (typed != Typed::kEnd) return kExitFailed;
-  if (!without_space(text).empty()) return run_sql(client_loop, plan, std::move(text));
+  if (!base::trim(text, base::kWhitespace).empty())
+    return run_sql(client_loop, plan, std::move(text));
   print_error("there is no query: give one as an argument or on standard input");
   return kExitUsage;
 }

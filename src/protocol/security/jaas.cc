@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "security/sasl_text.h"
 
@@ -42,7 +43,7 @@ class JaasReader {
     JaasEntry read;
     read.module = TRY(word("the name of a login module"));
     constexpr std::string_view kFlag = "the word `required` after the login module";
-    const std::string flag = ascii_lower(TRY(word(kFlag)));
+    const std::string flag = base::lower(TRY(word(kFlag)));
     if (flag != "required" && flag != "requisite" && flag != "sufficient" && flag != "optional") {
       return lacks(kFlag);
     }

@@ -7,6 +7,7 @@
 #include "base/base64.h"
 #include "base/number_text.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "security/sasl_text.h"
 
@@ -45,7 +46,7 @@ std::expected<AddScramParts, std::string> add_scram_parts(std::string_view text)
   AddScramParts parts;
   while (!text.empty()) {
     const std::size_t equals = text.find('=');
-    const std::string_view key = without_blanks(text.substr(0, equals));
+    const std::string_view key = base::trim(text.substr(0, equals), base::kWhitespace);
     const bool known = key == "name" || key == "password" || key == "salt" ||
                        key == "saltedpassword" || key == "iterations";
     if (equals == std::string_view::npos || !known) {
@@ -113,7 +114,7 @@ ScramCredential scram_record(ScramMechanism mechanism, std::string_view user,
 
 std::expected<ScramCredential, std::string> parse_add_scram(std::string_view argument,
                                                             std::string_view random_salt) {
-  argument = without_blanks(argument);
+  argument = base::trim(argument, base::kWhitespace);
   const std::size_t open = argument.find("=[");
   const auto mechanism = scram_named(argument.substr(0, open));
   if (open == std::string_view::npos || !mechanism || !argument.ends_with(']')) {
@@ -180,7 +181,7 @@ std::expected<ScramHello, std::string_view> parse_scram_hello(std::string_view m
   for (std::size_t i = 4; i < parts.size(); ++i) {
     if (!parts[i].contains('=')) return std::unexpected(kMalformedScram);
     if (parts[i].starts_with("tokenauth="))
-      hello.by_token = ascii_lower(parts[i]) == "tokenauth=true";
+      hello.by_token = base::lower(parts[i]) == "tokenauth=true";
   }
   hello.header = message.substr(0, parts[0].size() + parts[1].size() + 2);
   hello.bare = message.substr(hello.header.size());

@@ -6,16 +6,11 @@
 #include <fmt/core.h>
 
 #include "base/number_text.h"
+#include "base/text.h"
 #include "base/utf8.h"
 
 namespace moldau::web {
 namespace {
-
-std::string listed_words(const std::vector<std::string_view>& words) {
-  std::string text;
-  for (const std::string_view word : words) text += (text.empty() ? "" : ", ") + std::string(word);
-  return text;
-}
 
 std::unexpected<console::Response> not_in_range(std::string_view key, std::int64_t least,
                                                 std::int64_t most) {
@@ -57,7 +52,7 @@ int status_of_code(wire::ErrorCode code) {
 }  // namespace
 
 bool Listing::matches(std::string_view name) const {
-  return search.empty() || console::ascii_lower(name).contains(search);
+  return search.empty() || base::lower(name).contains(search);
 }
 
 std::optional<std::string> Call::text(std::string_view key) const {
@@ -80,7 +75,7 @@ Refusable<std::string> Call::choice(std::string_view key,
                                     const std::vector<std::string_view>& words) const {
   std::string word = text(key).value_or(std::string(words.front()));
   if (std::ranges::find(words, word) != words.end()) return word;
-  return refusal(400, fmt::format("{} must be one of: {}.", key, listed_words(words)));
+  return refusal(400, fmt::format("{} must be one of: {}.", key, base::join(words)));
 }
 
 Refusable<bool> Call::flag(std::string_view key) const {
@@ -96,7 +91,7 @@ Refusable<Page> Call::page() const {
 Refusable<Listing> Call::listing(const std::vector<std::string_view>& sorts) const {
   Listing listing;
   listing.page = TRY(page());
-  listing.search = console::ascii_lower(text("search").value_or(""));
+  listing.search = base::lower(text("search").value_or(""));
   listing.sort = TRY(choice("sort", sorts));
   listing.descending = TRY(choice("order", {"asc", "desc"})) == "desc";
   return listing;
@@ -107,7 +102,7 @@ Refusable<void> Call::only_members(const std::vector<std::string_view>& keys) co
     const std::string_view key = member.key();
     if (std::ranges::find(keys, key) != keys.end()) continue;
     return refusal(400, fmt::format("The body has the member \"{}\"; it may have: {}.",
-                                    key.substr(0, 100), listed_words(keys)));
+                                    key.substr(0, 100), base::join(keys)));
   }
   return {};
 }

@@ -15,6 +15,7 @@
 
 #include <fmt/core.h>
 
+#include "base/text.h"
 #include "base/utf8.h"
 #include "serde/protobuf/source.h"
 
@@ -40,12 +41,6 @@ std::string literal(std::string_view bytes) {
     text += plain ? std::string(1, c) : fmt::format("\\{:03o}", code);
   }
   return text + '"';
-}
-
-std::string joined(const std::vector<std::string>& parts) {
-  std::string text;
-  for (const std::string& part : parts) text.append(text.empty() ? "" : ", ").append(part);
-  return text;
 }
 
 std::string range_text(int first, int last, int most) {
@@ -305,7 +300,7 @@ class TextWriter {
     const std::string head =
         fmt::format("{}{} {} = {}{}", label, type_text(field, scope),
                     group ? field.message_type()->name() : field.name(), field.number(),
-                    options.empty() ? "" : " [" + joined(options) + "]");
+                    options.empty() ? "" : " [" + base::join(options) + "]");
     if (!group) return line(head + ";");
     open(head);
     // A descriptor can name any type as a group's. The text is then refused when it is read again.
@@ -350,13 +345,13 @@ class TextWriter {
     if (identity_) ranges = merged(ranges);
     std::vector<std::string> parts;
     for (const auto& [first, last] : ranges) parts.push_back(range_text(first, last, most));
-    if (!parts.empty()) line("reserved " + joined(parts) + ";");
+    if (!parts.empty()) line("reserved " + base::join(parts) + ";");
     parts.clear();
     for (int i = 0; i < type.reserved_name_count(); ++i) {
       parts.push_back(literal(type.reserved_name(i)));
     }
     std::ranges::sort(parts);
-    if (!parts.empty()) line("reserved " + joined(parts) + ";");
+    if (!parts.empty()) line("reserved " + base::join(parts) + ";");
   }
 
   void write_body(const pb::Descriptor& type) {
@@ -410,7 +405,7 @@ class TextWriter {
       });
     }
     for (const pb::EnumValueDescriptor* value : values) {
-      const std::string options = joined(options_of(value->options(), type.full_name()));
+      const std::string options = base::join(options_of(value->options(), type.full_name()));
       line(fmt::format("{} = {}{};", value->name(), value->number(),
                        options.empty() ? "" : " [" + options + "]"));
     }

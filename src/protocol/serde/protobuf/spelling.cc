@@ -7,6 +7,7 @@
 #include <fmt/core.h>
 
 #include "base/number_text.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "serde/numbering.h"
 #include "serde/protobuf/indexes.h"
@@ -62,7 +63,7 @@ std::string entry_name_of(std::string_view field) {
   std::string name;
   bool capital = true;
   for (const char c : field) {
-    if (c != '_') name += capital && c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+    if (c != '_') name += capital ? base::upper(c) : c;
     capital = c == '_';
   }
   return name + "Entry";
