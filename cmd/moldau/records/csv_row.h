@@ -79,7 +79,4 @@ inline constexpr std::string_view kCsvPadding = " \t";
 // Formats a field for a message: in quotes, and shortened if it is long.
 [[nodiscard]] std::string cited(std::string_view field);
 
-[[nodiscard]] std::string_view trimmed(std::string_view text, std::string_view blanks = " \t");
-[[nodiscard]] std::string lower_case(std::string_view text);
-
 }  // namespace moldau::cmd::csv

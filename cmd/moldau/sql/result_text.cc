@@ -8,6 +8,7 @@
 #include <fmt/core.h>
 
 #include "base/base64.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
@@ -62,7 +63,8 @@ void append_csv_text(std::string_view text, bool for_terminal, std::string& out)
   const bool formula = csv::needs_formula_guard(text);
   // Quotes tell a text from the spellings of NULL, keep its blanks, and hide each usual separator.
   const bool quoted = formula || text.empty() || text == "NULL" || text == "\\N" ||
-                      csv::trimmed(text).size() < text.size() || text.starts_with("\xef\xbb\xbf") ||
+                      base::trim(text, csv::kCsvPadding).size() < text.size() ||
+                      text.starts_with("\xef\xbb\xbf") ||
                       text.find_first_of("\",;|\t\r\n") != text.npos;
   if (!quoted) {
     out += text;

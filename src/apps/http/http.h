@@ -78,6 +78,4 @@ class ChunkedBody {
 [[nodiscard]] std::string http_response(int status, std::string_view content_type,
                                         std::string_view body);
 
-[[nodiscard]] std::string ascii_lower(std::string_view text);
-
 }  // namespace moldau::console

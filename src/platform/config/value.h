@@ -45,6 +45,4 @@ inline constexpr std::size_t kValueBytesMax = 64 * 1024;
 enum class ListEdit : std::uint8_t { kAppend, kSubtract };
 [[nodiscard]] std::string edit_list(std::string_view list, std::string_view operand, ListEdit edit);
 
-[[nodiscard]] std::string_view trim(std::string_view text);
-
 }  // namespace moldau::config
