@@ -19,15 +19,14 @@ def test_malformed_settings_end_the_start(folder):
         expect(done.returncode != 0 and words in done.stdout + done.stderr, done)
 
 
-def test_a_node_with_a_directory_bucket_warns_and_serves(folder):
+def test_a_directory_bucket_ends_the_start(folder):
     """The node has no credentials, so it cannot send a request to AWS."""
-    bucket = {"moldau.tier.url": "s3://b--usw2-az1--x-s3", "moldau.tier.s3.region": "us-west-2"}
-    with Cluster(folder, 1, TIER_ON | bucket) as cluster:
-        cluster.wait("the node says why", lambda: "directory bucket" in cluster[1].log.read_text())
-        cluster.create_topic("orders", 1)
-        cluster.run("produce", "orders", text="one\n")
-        read = cluster.run("consume", "orders", "--from-beginning", "--exit")
-        expect(read.stdout == "one\n", read)
+    done = subprocess.run([MOLDAU, "start", "--data-dir", folder / "data",
+                           "--override", "moldau.tier.url=s3://b--usw2-az1--x-s3",
+                           "--override", "moldau.tier.s3.region=us-west-2",
+                           "--override", "moldau.http.listener="],
+                          capture_output=True, text=True, timeout=60, check=False)
+    expect(done.returncode != 0 and "general purpose bucket" in done.stdout + done.stderr, done)
 
 
 def test_a_node_without_the_tier_makes_no_directory(folder):

@@ -43,6 +43,10 @@ TEST(S3Text, ReadsTimesAndRanges) {
   EXPECT_EQ(internal::parse_iso_time("2013-05-24T00:00:01.000Z"), kExampleTime + 1000);
   EXPECT_EQ(internal::parse_http_time("Fri, 24 May 2013 01:00:00 GMT"), kExampleTime + 3'600'000);
   EXPECT_FALSE(internal::parse_iso_time("2013-02-30T00:00:00Z"));
+  EXPECT_EQ(internal::compact_time(kExampleTime + 61'999), "20130524T000101Z");
+  for (const char* text : {"", "Fri, 24 May 2013 01:00:00", "Fri, 24 May 2013 01:00:00 GMT+1"}) {
+    EXPECT_FALSE(internal::parse_http_time(text)) << text;
+  }
   EXPECT_EQ(internal::parse_content_range("bytes 2-9/443")->count, 8U);
   for (const char* text : {"bytes 2-1/9", "bytes 0-9/9", "bytes */9", "bytes -1-2/9", ""}) {
     EXPECT_FALSE(internal::parse_content_range(text)) << text;

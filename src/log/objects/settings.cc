@@ -221,7 +221,9 @@ Read<StoreSettings> read_s3(const config::Layers& layers, std::string_view place
   if (has_endpoint) s3.server = TRY(read_server(layers, "moldau.tier.s3.endpoint"));
   s3.at_aws = is_aws_s3(s3.server);
   if (s3.at_aws && (s3.bucket.ends_with("--x-s3") || s3.bucket.ends_with("--xa-s3"))) {
-    return std::unexpected(kDirectoryBucketUnsupported);
+    return std::unexpected(
+        "moldau.tier.url names a directory bucket (S3 Express One Zone), which lists keys in no "
+        "order and has sessions of its own: use a general purpose bucket");
   }
   const std::string addressing = setting_text(layers, "moldau.tier.s3.addressing");
   // AWS's certificates do not cover a bucket whose name has a dot.

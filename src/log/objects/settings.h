@@ -82,10 +82,4 @@ using StoreSettings = std::variant<DirectorySettings, S3Settings>;
 [[nodiscard]] std::expected<StoreSettings, std::string> read_settings(
     const config::BrokerConfig& config);
 
-// One of the errors of read_settings(). It does not stop a node from starting, because releases
-// before 0.11.0 started with such a bucket and served from their disks.
-inline constexpr const char* kDirectoryBucketUnsupported =
-    "moldau.tier.url names a directory bucket (S3 Express One Zone), which lists keys in no "
-    "order and has sessions of its own: use a general purpose bucket";
-
 }  // namespace moldau::objects

@@ -65,9 +65,7 @@ Stores::Stores(rt::Loops loops, const config::BrokerConfig& config)
 
 std::expected<void, std::string> Stores::check_settings() const {
   if (problem_.empty()) return {};
-  if (problem_ != kDirectoryBucketUnsupported) return std::unexpected(problem_);
-  LOG_WARN(loops_.front()->log(), "tier", "this node uses no object store: {problem}", problem_);
-  return {};
+  return std::unexpected(problem_);
 }
 
 Store& Stores::of(rt::Loop& loop) {

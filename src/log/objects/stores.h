@@ -24,7 +24,7 @@ class Stores {
   Stores(rt::Loops loops, const config::BrokerConfig& config);
 
   // Fails with a sentence if moldau.tier.url is set and the settings are unusable: such a node must
-  // not start. For an S3 directory bucket it only logs a warning. Call it on loop 0.
+  // not start.
   [[nodiscard]] std::expected<void, std::string> check_settings() const;
 
   // Puts the simulator's store in the place of the configured one. Call it before the first of().

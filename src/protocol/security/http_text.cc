@@ -84,6 +84,14 @@ std::string form_encoded(std::string_view text) {
   return boost::urls::encode(text, boost::urls::unreserved_chars - '~' + '*');
 }
 
+std::string uri_encoded(std::string_view text) {
+  return boost::urls::encode(text, boost::urls::unreserved_chars);
+}
+
+std::string path_encoded(std::string_view text) {
+  return boost::urls::encode(text, boost::urls::unreserved_chars + '/');
+}
+
 // Not Beast's response_parser: that stores the fields, and throws on one of more than 64 KiB.
 class HttpResponseReader::Parser final : public boost::beast::http::basic_parser<false> {
  public:

@@ -22,6 +22,10 @@ struct UrlAuthority {
 
 // As a value of a form has it.
 [[nodiscard]] std::string form_encoded(std::string_view text);
+// Encodes all characters but letters, digits and "-._~" as %XX, as AWS's signatures demand.
+[[nodiscard]] std::string uri_encoded(std::string_view text);
+// The same, but '/' is kept.
+[[nodiscard]] std::string path_encoded(std::string_view text);
 
 struct HttpResponse {
   int status = 0;

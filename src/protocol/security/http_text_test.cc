@@ -108,6 +108,8 @@ TEST(HttpText, ReadsProviderUrls) {
 TEST(HttpText, EncodesFormValues) {
   EXPECT_EQ(form_encoded("aZ9-._* ~+%\xc3\xa4"), "aZ9-._*%20%7E%2B%25%C3%A4");
   EXPECT_EQ(form_encoded(""), "");
+  EXPECT_EQ(uri_encoded("aZ9-._~/* +%\xc3\xa4"), "aZ9-._~%2F%2A%20%2B%25%C3%A4");
+  EXPECT_EQ(path_encoded("/a~/b c"), "/a~/b%20c");
 }
 
 }  // namespace

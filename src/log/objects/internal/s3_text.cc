@@ -2,13 +2,14 @@
 #include "objects/internal/s3_text.h"
 
 #include <algorithm>
-#include <chrono>
+#include <array>
+#include <ctime>
 #include <pugixml.hpp>
 
 #include <boost/json/parse.hpp>
 #include <boost/json/value.hpp>
-#include <fmt/core.h>
 
+#include "base/iso_time.h"
 #include "base/number_text.h"
 #include "security/sasl_text.h"
 
@@ -19,22 +20,6 @@ constexpr std::size_t kShownBytesMax = 200;
 
 std::optional<std::int64_t> count_of(std::string_view text) {
   return text.starts_with('-') ? std::nullopt : base::parse_integer(text);
-}
-
-// `clock` is "00:00:00".
-std::optional<base::Timestamp> time_of(std::string_view year, std::int64_t month,
-                                       std::string_view day, std::string_view clock) {
-  const auto number = [](std::string_view text) { return count_of(text).value_or(-1); };
-  const std::int64_t hour = number(clock.substr(0, 2));
-  const std::int64_t minute = number(clock.substr(3, 2));
-  const std::int64_t second = number(clock.substr(6, 2));
-  if (std::min({number(year), month, number(day), hour, minute, second}) < 0) return std::nullopt;
-  const std::chrono::year_month_day date{std::chrono::year(static_cast<int>(number(year))),
-                                         std::chrono::month(static_cast<unsigned>(month)),
-                                         std::chrono::day(static_cast<unsigned>(number(day)))};
-  if (!date.ok() || hour > 23 || minute > 59 || second > 60) return std::nullopt;
-  const std::int64_t days = std::chrono::sys_days(date).time_since_epoch().count();
-  return base::Timestamp((((days * 24 + hour) * 60 + minute) * 60 + second) * 1000);
 }
 
 // Null when the text is no XML, is cut off, or has another root.
@@ -78,30 +63,25 @@ bool is_field_value(std::string_view text) {
 }
 
 std::string compact_time(base::Timestamp time) {
-  const std::chrono::sys_time<base::Milliseconds64> instant{base::Milliseconds64(time.value())};
-  const auto day = std::chrono::floor<std::chrono::days>(instant);
-  const std::chrono::year_month_day date(day);
-  const auto second = std::chrono::duration_cast<std::chrono::seconds>(instant - day).count();
-  return fmt::format("{:04}{:02}{:02}T{:02}{:02}{:02}Z", static_cast<int>(date.year()),
-                     static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()),
-                     second / 3600, second / 60 % 60, second % 60);
+  const std::time_t seconds = time.value() / 1000;
+  std::tm parts{};
+  ::gmtime_r(&seconds, &parts);
+  std::array<char, 32> text{};
+  return {text.data(), std::strftime(text.data(), text.size(), "%04Y%m%dT%H%M%SZ", &parts)};
 }
 
 std::optional<base::Timestamp> parse_iso_time(std::string_view text) {
-  if (text.size() < 20 || text[10] != 'T' || !(text.ends_with('Z') || text.ends_with("+00:00"))) {
-    return std::nullopt;
-  }
-  return time_of(text.substr(0, 4), count_of(text.substr(5, 2)).value_or(-1), text.substr(8, 2),
-                 text.substr(11, 8));
+  const auto time = base::IsoTime::of(text, base::IsoTime::kLeapSecond);
+  if (!time) return std::nullopt;
+  return base::Timestamp(time->seconds * 1000);
 }
 
 std::optional<base::Timestamp> parse_http_time(std::string_view text) {
-  if (text.size() != 29 || !text.ends_with(" GMT")) return std::nullopt;
-  const std::size_t at =
-      std::string_view("JanFebMarAprMayJunJulAugSepOctNovDec").find(text.substr(8, 3));
-  if (at == std::string_view::npos || at % 3 != 0) return std::nullopt;
-  return time_of(text.substr(12, 4), static_cast<std::int64_t>(at / 3 + 1), text.substr(5, 2),
-                 text.substr(17, 8));
+  const std::string whole(text);
+  std::tm parts{};
+  const char* end = ::strptime(whole.c_str(), "%a, %d %b %Y %H:%M:%S GMT", &parts);
+  if (end != whole.c_str() + whole.size()) return std::nullopt;
+  return base::Timestamp(std::int64_t{::timegm(&parts)} * 1000);
 }
 
 std::optional<ContentRange> parse_content_range(std::string_view text) {

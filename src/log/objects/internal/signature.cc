@@ -5,23 +5,14 @@
 #include "base/text.h"
 #include "objects/internal/s3_text.h"
 #include "security/digest.h"
+#include "security/http_text.h"
 
 namespace moldau::objects::internal {
-
-std::string uri_encoded(std::string_view text, bool is_path) {
-  std::string out;
-  for (const char c : text) {
-    const bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-                       std::string_view("-._~").contains(c) || (is_path && c == '/');
-    out += plain ? std::string(1, c) : fmt::format("%{:02X}", static_cast<unsigned char>(c));
-  }
-  return out;
-}
 
 std::string query_text(const Pairs& query) {
   std::string text;
   for (const auto& [name, value] : query) {
-    base::append_listed(text, name + "=" + uri_encoded(value), "&");
+    base::append_listed(text, name + "=" + security::uri_encoded(value), "&");
   }
   return text;
 }
@@ -42,7 +33,7 @@ void sign(RequestHead& head, const AccessKey& key, std::string_view region, base
     base::append_listed(names, name, ";");
   }
   const std::string canonical =
-      fmt::format("{}\n{}\n{}\n{}\n{}\n{}", head.method, uri_encoded(head.path, true),
+      fmt::format("{}\n{}\n{}\n{}\n{}\n{}", head.method, security::path_encoded(head.path),
                   query_text(head.query), lines, names, head.fields.at("x-amz-content-sha256"));
   const std::string scope = fmt::format("{}/{}/s3/aws4_request", day, region);
   const std::string text =
@@ -59,7 +50,7 @@ void sign(RequestHead& head, const AccessKey& key, std::string_view region, base
 
 std::string head_text(const RequestHead& head) {
   std::string text =
-      head.method + " " + (head.is_verbatim ? head.path : uri_encoded(head.path, true));
+      head.method + " " + (head.is_verbatim ? head.path : security::path_encoded(head.path));
   if (!head.query.empty()) text += "?" + query_text(head.query);
   text += " HTTP/1.1\r\n";
   for (const auto& [name, value] : head.fields) text += name + ": " + value + "\r\n";

@@ -25,8 +25,6 @@ struct RequestHead {
   bool is_verbatim = false;
 };
 
-// Encodes all characters but letters, digits and "-._~" as %XX. In a path, '/' is kept too.
-[[nodiscard]] std::string uri_encoded(std::string_view text, bool is_path = false);
 // Formats a query string like "a=1&b=".
 [[nodiscard]] std::string query_text(const Pairs& query);
 [[nodiscard]] std::string sha256_hex(std::string_view bytes);
