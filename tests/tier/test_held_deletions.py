@@ -3,29 +3,14 @@
 import shutil
 
 from tests.lib.harness import expect, guards
-from tests.tier.sites import Site, found, moved_away
+from tests.tier.sites import Site, found
 from tests.tier.test_eras import (
     HISTORY, copy_disks, fill, go_back, stop, twin, wait_until_read_only,
 )
 
-TIER = "remote.log.storage.system.enable"
-
 
 def is_held(site):
     return "--take-over" in "".join(found(site.tier("sync"), "owed"))
-
-
-def refuses_downgrade(site):
-    refused = site.run("cluster", "features", "downgrade", "moldau.version=5", status=1)
-    expect("--take-over" in refused.stderr, refused.stderr)
-
-
-def stop_at_level_5(site):
-    """For a cluster whose tier was off, and is on from its next start."""
-    site.run("cluster", "features", "upgrade", "moldau.version=5")
-    site.create_topic("plain", 1)
-    stop(site)
-    site[1].settings[TIER] = "true"
 
 
 @guards("one-owner")
@@ -76,7 +61,6 @@ def test_a_snapshot_at_another_place_deletes_only_after_a_take_over(folder):
         moved.start()
         moved.run("topic", "delete", "orders")
         fill(moved, "later")
-        refuses_downgrade(moved)
         stop(moved)
         moved.start()
         expect(is_held(moved), "a restart has ended the hold")
@@ -122,44 +106,6 @@ def test_a_broker_that_has_not_moved_ends_the_hold(folder):
         site.wait("the log says so", lambda: "on hold" in site[1].log.read_text())
         site.start()
         site.wait("the hold ends", lambda: not is_held(site))
-
-
-@guards("one-owner")
-def test_a_copy_that_has_never_seen_the_store_keeps_its_level(folder):
-    with Site(folder, "main") as main, twin(folder, main) as copy:
-        main.tier("sync")
-        stop(main)
-        copy_disks(main, copy)
-        with moved_away(main.store):
-            copy.start()
-            copy.wait("it has looked", lambda: "cannot be used" in copy[1].log.read_text())
-            refuses_downgrade(copy)
-
-
-@guards("one-owner")
-def test_a_copy_is_read_only_at_level_5(folder):
-    with Site(folder, "main", 1, {TIER: "false"}) as main, twin(folder, main) as copy:
-        stop_at_level_5(main)
-        main.start()
-        fill(main, "orders")
-        stop(main)
-        copy_disks(main, copy)
-        copy.start()
-        copy.tier("sync", status=1)
-        wait_until_read_only(copy)
-
-
-@guards("one-owner")
-def test_a_copy_that_reaches_level_6_first_leaves_the_store_to_its_original(folder):
-    with Site(folder, "main", 1, {TIER: "false"}) as main, twin(folder, main) as copy:
-        stop_at_level_5(main)
-        copy_disks(main, copy)
-        copy.start()
-        copy.run("cluster", "features", "upgrade", "moldau.version=6")
-        copy.tier("sync")
-        main.start()
-        expect(not is_held(main), "the original is in doubt")
-        wait_until_read_only(copy)
 
 
 @guards("one-owner")

@@ -27,7 +27,7 @@ def test_neither_a_new_broker_nor_a_lower_level_admits_a_copy(folder):
         copy.start()
         copy.wait("the new broker stays out", lambda: "read-only" in added.log.read_text())
         added.stop()
-        copy.run("cluster", "features", "downgrade", "moldau.version=5", status=1)
+        copy.run("cluster", "features", "downgrade", "moldau.version=0", status=1)
         time.sleep(3)
         expect(contents(main) == before, "the copy has changed the store")
 

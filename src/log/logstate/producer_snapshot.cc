@@ -62,7 +62,7 @@ EarlierBatch read_earlier(base::ProducerId id, wire::Reader& in) {
 }
 
 // Frozen. A row of that size with this id has the idle times of the next three entries. These rows
-// come first, and older releases take them for batches of a producer that has no entry.
+// come first, and a reader that does not know them takes them for batches of an unknown producer.
 constexpr base::ProducerId kIdleTimesRow{INT64_MIN};
 constexpr std::size_t kIdleTimesInRow = 3;
 

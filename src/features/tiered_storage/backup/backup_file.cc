@@ -226,7 +226,7 @@ bool continues(const wire::TierBackup& backup, const metadata::Image& image, bas
   const config::Era own = metadata::era_of(image).value_or(config::Era());
   if (const std::optional<config::Era> era = era_in(backup)) return era->id == own.id;
   if (own.first_epoch > base::LeaderEpoch(0)) return false;
-  // The backup is from below moldau.version 6.
+  // The backup has no era, as none has that a release before 0.8.0 has written.
   for (const auto& topic : backup.topics) {
     if (image.topic(topic.topic_id) != nullptr) return true;
   }

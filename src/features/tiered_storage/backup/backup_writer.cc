@@ -109,8 +109,7 @@ std::pair<wire::TierBackup, std::vector<wire::Cut>> substance_of(wire::TierBacku
   return {std::move(backup), std::move(cuts)};
 }
 
-// A step beyond the last backup's own counts as a change. Brokers before 0.14.0 take one every few
-// seconds, and judge a backup by its time alone.
+// A step beyond the last backup's own counts as a change.
 bool is_still_current(const wire::TierBackup& last, const wire::TierBackup& next) {
   const std::optional<config::Era> then = era_in(last);
   const std::optional<config::Era> now = era_in(next);

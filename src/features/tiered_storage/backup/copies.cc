@@ -15,11 +15,6 @@ base::Offset reached(const PartitionReport& report, Reach reach) {
   return reach == Reach::kStable ? report.stable_offset : report.copied_offset;
 }
 
-// A broker of 0.6.0 lists a partition of __consumer_offsets, and tells nothing about it.
-bool is_from_first_release(const PartitionReport& report) {
-  return !report.topic_id.is_zero() && report.problem.empty();
-}
-
 }  // namespace
 
 Goals tiered_partitions(Job& job) {
@@ -56,7 +51,7 @@ rt::Task<std::vector<base::TopicIdPartition>> await_goals(Job* job, Goals* goals
       Goal& goal = goals->at(id);
       const PartitionReport before = std::exchange(goal.last, std::move(reports[id]));
       moved = moved || reached(goal.last, reach) > reached(before, reach);
-      if (!goal.last.known) return goal.of_groups && is_from_first_release(goal.last);
+      if (!goal.last.known) return false;
       if (goal.offset == base::kNoOffset) goal.offset = goal.last.end_offset;
       return reached(goal.last, reach) >= goal.offset;
     });

@@ -19,8 +19,6 @@ struct Goal {
   // The offset to reach. kNoOffset means the high watermark that the leader first reports.
   base::Offset offset = base::kNoOffset;
   PartitionReport last = {};
-  // True for a partition of __consumer_offsets.
-  bool of_groups = false;
 };
 using Goals = std::map<base::TopicIdPartition, Goal>;
 

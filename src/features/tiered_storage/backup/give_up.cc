@@ -66,8 +66,7 @@ rt::Task<Outcome<base::Offset>> ask_replicas(Job* job, LostPlace place,
   for (const auto& [replica, start] : starts) {
     if (start == base::kNoOffset) {
       co_return std::unexpected(
-          fmt::format("broker {} may have the records, and is down or runs a release before "
-                      "0.14.0. Start it, upgrade it or move its replica",
+          fmt::format("broker {} may have the records, and is down. Start it or move its replica",
                       replica.value()));
     }
     if (range.from < range.upto && (start <= range.from || start < std::min(local, range.upto))) {

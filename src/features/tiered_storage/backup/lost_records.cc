@@ -150,10 +150,6 @@ rt::Task<> check_uncopied(Job* job, base::TopicIdPartition id, const Goal* goal,
           {.scan_topic = id.topic_id, .scan_partition = id.partition, .scan_from = from});
     }
     const bool responded = told.error_code == wire::ErrorCode::kNone;
-    if (responded && told.scanned_upto == base::kNoOffset) {
-      job->remark(word::kNotRead, goal->name, unread("its leader runs a release before 0.9.0"));
-      break;
-    }
     if (responded && told.scanned_upto > from) {
       for (const auto& hole : told.holes) add_hole(holes, hole.from, hole.upto);
       from = told.scanned_upto;

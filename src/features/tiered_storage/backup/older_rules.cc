@@ -247,10 +247,7 @@ rt::Task<objects::Result<void>> OlderRules::check_on_loop0(Topic topic) {
   if (!present_era(*node_).is_copy) {
     // The broker may have failed to read the mark, and so not know that it is a copy.
     const broker::EraChain eras(*node_, {.token = scope_.token()});
-    const bool parted = CO_TRY(co_await eras.read()).parted();
-    // Beside an older release no era can begin, so the partitions must not wait for one.
-    if (parted &&
-        (metadata::has_eras_level(*node_->image()) || !tier_of(*node_).ownership().is_copy)) {
+    if (CO_TRY(co_await eras.read()).parted()) {
       co_return tiering::refusal("the store has a later state than this broker's metadata");
     }
     if (!present_era(*node_).is_copy) co_return objects::Result<void>();
@@ -288,7 +285,7 @@ rt::Task<objects::Result<base::Offset>> OlderRules::end_unnoticed(Resumption log
   const base::Offset end = log.manifest.end;
   const bool may_be_older =
       only_disk || !doubt_is(metadata::kNoDoubt) || present_era(*node_).is_copy;
-  if (!may_be_older || !metadata::has_eras_level(*node_->image())) co_return end;
+  if (!may_be_older) co_return end;
   // A step precedes each backup, so every commit that these disks lack is behind the last cut.
   WayBack before_commits;
   before_commits.old.cut.emplace();

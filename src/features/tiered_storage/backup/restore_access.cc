@@ -204,8 +204,7 @@ rt::Task<std::string> why_unguarded(Job* job, const OldAccess* access, bool has_
           "allow.everyone.if.no.acl.found=false on the nodes, and restart them";
     }
     if (authorizer == Authorizer::kUnknown) {
-      job->remark(word::kNote, name,
-                  "it is fenced or runs an older release, so its authorizer was not checked");
+      job->remark(word::kNote, name, "it is fenced, so its authorizer was not checked");
     }
   }
   if (!has_acls) co_return "";

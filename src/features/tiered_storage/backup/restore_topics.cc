@@ -339,11 +339,8 @@ rt::Task<> TopicRestore::validate_upto(std::size_t end) {
   }
   const auto results = co_await change_cluster(job_, std::move(changes));
   for (std::size_t i = 0; i < asked.size(); ++i) {
-    const wire::ErrorCode error = results[i].error_code;
-    // A controller before 0.8.0 cannot be asked, and finds no topic with that id.
-    if (error == wire::ErrorCode::kNone || error == wire::ErrorCode::kInvalidUpdateVersion)
-      continue;
-    asked[i]->problem = results[i].error_message;
+    if (results[i].error_code != wire::ErrorCode::kNone)
+      asked[i]->problem = results[i].error_message;
   }
 }
 

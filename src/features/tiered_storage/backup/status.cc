@@ -131,9 +131,8 @@ rt::Task<> await_offsets_in_transactions(Job* job) {
   if (topic == nullptr) co_return;
   Goals goals;
   for (const auto& [index, partition] : topic->partitions) {
-    goals[{.topic_id = topic->id, .partition = index}] = {
-        .name = partition_text(topic->name, static_cast<std::size_t>(index.value())),
-        .of_groups = true};
+    goals[{.topic_id = topic->id, .partition = index}].name =
+        partition_text(topic->name, static_cast<std::size_t>(index.value()));
   }
   job->begin_phase("waiting for transactions that commit offsets", goals.size());
   for (const base::TopicIdPartition& id : co_await await_goals(job, &goals, Reach::kStable)) {

@@ -370,13 +370,6 @@ bool report_store_ownership(Job& job) {
     job.alarm(word::kStore, job.store()->url(), ownership.barred);
   } else if (ownership.is_held) {
     job.remark(word::kOwed, job.store()->url(), tiering::kHeldStore);
-  } else if (job.node()->image()->feature_level(metadata::kMoldauVersionFeature) ==
-             metadata::kTiersLevel) {
-    job.remark(word::kNote, "moldau.version",
-               "a copy of this cluster's disks could delete from its store if it runs an older "
-               "release. When you will not go "
-               "back to a release before 0.8.0, run moldau cluster features upgrade "
-               "moldau.version=6");
   }
   return ownership.is_copy;
 }

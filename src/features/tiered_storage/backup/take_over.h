@@ -20,9 +20,8 @@ rt::Task<Outcome<void>> check_owner_is_gone(Job* job, const OldCluster* old);
 // that a topic waits for (see OlderRules::Steps).
 rt::Task<> report_waiting_topics(Job* job, OlderRules* rules);
 // Reports to the operator whether this cluster owns the object store. It adds a finding if the
-// cluster runs on copied disks, has suspended its deletions in the store because it might, or has a
-// moldau.version too low to keep a cluster on copied disks from changing the store. Returns true if
-// it runs on copied disks.
+// cluster runs on copied disks, or has suspended its deletions in the store because it might.
+// Returns true if it runs on copied disks.
 bool report_store_ownership(Job& job);
 
 }  // namespace moldau::backup

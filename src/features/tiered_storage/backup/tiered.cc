@@ -8,7 +8,6 @@
 #include "config/topic_config.h"
 #include "metadata/era_of.h"
 #include "metadata/kafka_tier.h"
-#include "metadata/moldau_version.h"
 #include "metadata/schemas_topic.h"
 #include "replication/topic_lookup.h"
 #include "rt/sleep.h"
@@ -144,11 +143,6 @@ rt::Task<PartitionReport> report_partition(broker::ApiContext* shard, base::Topi
   if (serves) told.local_start_offset = status.local_start;
   // A new leader's high watermark may be below what its predecessor has acknowledged.
   told.known = status.confirmed && serves && knows_committed_end(*partition);
-  // A sync after a downgrade waits until an older release can read the manifest.
-  if (copy_now && status.has_inline_indexes &&
-      image->feature_level(metadata::kMoldauVersionFeature) < metadata::kInlineIndexesLevel) {
-    told.known = false;
-  }
   if (told.known) told.leader_epoch = partition->replica()->leader_epoch();
   if (copy_now && serves && metadata::era_of(*image).value_or(config::Era()).is_copy) {
     const broker::Partition::Use use(*partition);

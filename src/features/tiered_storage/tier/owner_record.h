@@ -17,8 +17,8 @@ namespace moldau::tier {
 
 inline constexpr std::size_t kOwnerTopicsMax = 64;
 // A broker that may run on copied disks adds this entry to OwnerRecord::topics. It asks the cluster
-// that owns the store to show that it still runs, by writing a new step to the owner record. Every
-// release drops the entry with that write, since no topic has this id. The text must not change.
+// that owns the store to show that it still runs, by writing a new step to the owner record. That
+// write drops the entry, since no topic has this id. The text must not change.
 inline constexpr std::string_view kStepWanted = "step-wanted";
 
 // The content of the owner record. encode() and decode() of manifest.h convert it.

@@ -17,12 +17,6 @@ namespace {
 
 // A step takes up to three rounds, unless another broker takes one meanwhile.
 constexpr int kEraRoundsMax = 8;
-constexpr const char* kEraNeedsUpgrade =
-    "a node runs a release that cannot store this: upgrade every node";
-
-bool needs_upgrade(const EraChain::Done& done) {
-  return !done && done.error().message == kEraNeedsUpgrade;
-}
 
 base::LeaderEpoch highest_leader_epoch(const metadata::Image& image) {
   base::LeaderEpoch highest = metadata::era_epoch_of(image);
@@ -99,13 +93,8 @@ rt::Task<EraChain::Done> EraChain::commit(std::optional<config::Era> expected,
       co_await broker_->controller_channel().call<wire::AllocateProducerIdsResponse>(request);
   if (!response) co_return tiering::refusal("the controller is away: " + response.error().message);
   co_await catch_up(broker_);
-  // An older controller passes over the tag, and allocates ids.
-  const wire::ErrorCode error =
-      response->producer_id_len > 0 ? wire::ErrorCode::kUnsupportedVersion : response->error_code;
+  const wire::ErrorCode error = response->error_code;
   if (error == wire::ErrorCode::kNone) co_return Done();
-  if (error == wire::ErrorCode::kUnsupportedVersion || error == wire::ErrorCode::kInvalidRequest) {
-    co_return tiering::refusal(kEraNeedsUpgrade);
-  }
   auto refused =
       tiering::refusal("the controller has not stored the era: " + wire::to_string(error));
   if (error == wire::ErrorCode::kInvalidUpdateVersion) {
@@ -158,14 +147,12 @@ rt::Task<EraChain::Done> EraChain::step_beyond(std::int64_t step) const {
       done = co_await write(*sides.own, sides.stored);
       if (done && sides.own->step > step) co_return done;
     }
-    if (needs_upgrade(done)) co_return Done();
     if (!done && done.error().kind != objects::Error::Kind::kConditionFailed) co_return done;
   }
   co_return tiering::refusal("the era has changed again and again while this broker wrote it");
 }
 
 rt::Task<EraChain::Done> EraChain::step_beyond(ImagePtr image) const {
-  if (!metadata::takes_era_steps(*image)) co_return Done();
   co_return co_await step_beyond(metadata::era_of(*image).value_or(config::Era()).step);
 }
 
@@ -201,8 +188,7 @@ rt::Task<EraChain::Done> EraChain::begin(Sides sides, bool as_copy) const {
 
 rt::Task<EraChain::Done> EraChain::set_doubt(std::optional<config::Era> own,
                                              std::string_view doubt) const {
-  const Done done = co_await commit(own, std::string(doubt));
-  co_return needs_upgrade(done) ? Done() : done;
+  co_return co_await commit(own, std::string(doubt));
 }
 
 rt::Task<EraChain::Done> EraChain::confirm(std::optional<config::Era> own) const {

@@ -37,12 +37,11 @@ class EraChain {
   [[nodiscard]] rt::Task<objects::Result<Sides>> read() const;
   // Raises the era's step counter, in the metadata and then in the store, until the store has a
   // step of this cluster above `step`. It creates the first era if the metadata has none. It
-  // succeeds without a step if the controller is too old. It also does so if the cluster has no
-  // era, and has suspended its deletions because it may run on copied disks: the original cluster
-  // would find the new owner record, and take itself for the copy.
+  // succeeds without a step if the cluster has no era, and has suspended its deletions because it
+  // may run on copied disks: the original cluster would find the new owner record, and take itself
+  // for the copy.
   [[nodiscard]] rt::Task<Done> step_beyond(std::int64_t step) const;
-  // Calls step_beyond() with the era's step in this metadata image. Does nothing unless
-  // metadata::takes_era_steps() is true for the image.
+  // Calls step_beyond() with the era's step in this metadata image.
   [[nodiscard]] rt::Task<Done> step_beyond(ImagePtr image) const;
   // Asks the cluster that owns the store to show that it still runs, by adding a request to the
   // owner record. A running owner responds by raising its era's step. The request does not change
@@ -54,8 +53,7 @@ class EraChain {
   [[nodiscard]] rt::Task<Done> begin(Sides sides, bool as_copy) const;
   // Records in the metadata whether the cluster is suspected of running on copies of another
   // cluster's disks, provided that its era is still `own`. `doubt` is a value of
-  // metadata::doubt_of(). A controller before release 0.9.0 stores no such value, which is not an
-  // error.
+  // metadata::doubt_of().
   [[nodiscard]] rt::Task<Done> set_doubt(std::optional<config::Era> own,
                                          std::string_view doubt) const;
   // Makes the cluster the store's owner if it is only suspected of running on copied disks. It

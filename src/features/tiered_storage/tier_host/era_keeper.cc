@@ -88,14 +88,13 @@ EraChain EraKeeper::chain(rt::StopToken token) const {
 
 bool EraKeeper::is_outdated() const {
   const ImagePtr image = broker_->image();
-  return (started_ && (metadata::takes_era_steps(*image) != takes_steps_ ||
-                       metadata::doubt_of(*image) != doubt_)) ||
+  return (started_ && metadata::doubt_of(*image) != doubt_) ||
          metadata::era_epoch_of(*image) != ownership_.era.value_or(config::Era()).first_epoch;
 }
 
 bool EraKeeper::take_settings() {
   const ImagePtr before = std::exchange(seen_, broker_->image());
-  if (!takes_steps_ || before == nullptr) return false;
+  if (!started_ || before == nullptr) return false;
   // In a held cluster a new broker cannot open a doubt to get its step.
   const bool differs = retention_differs(*before, *seen_) ||
                        (is_held(*broker_) && !before->brokers().same_as(seen_->brokers()));
@@ -105,8 +104,7 @@ bool EraKeeper::take_settings() {
 
 rt::Task<> EraKeeper::open_doubt(rt::StopToken token) const {
   const ImagePtr image = broker_->image();
-  if (!metadata::takes_era_steps(*image) || step_in(*image) != step_at_start_ ||
-      metadata::doubt_of(*image) != metadata::kNoDoubt) {
+  if (step_in(*image) != step_at_start_ || metadata::doubt_of(*image) != metadata::kNoDoubt) {
     co_return;
   }
   const EraChain eras = chain(token);
@@ -155,7 +153,7 @@ rt::Task<tiering::StoreOwnership> EraKeeper::judge_move(rt::StopToken token) {
   // At another place the settings may differ from the original's.
   const bool same_looks = !has_peers && move == Move::kOtherFiles;
   const base::Duration look = same_looks ? std::min(look_interval_, kEraLookTime) : kEraLookTime;
-  if (takes_steps_ && (has_peers || asks) && started_ &&
+  if ((has_peers || asks) && started_ &&
       broker_->loop0().now() < *started_ + kLooksForAnswer * look) {
     // The next look tries again.
     if (asks && !doubt_is(metadata::kNoDoubt)) {
@@ -172,8 +170,6 @@ rt::Task<tiering::StoreOwnership> EraKeeper::judge_move(rt::StopToken token) {
         "this broker runs on a copy of the disks at another address or path, and no other broker "
         "has shown that this cluster owns the store");
   }
-  // Beside an older broker nobody can vouch yet.
-  if (!takes_steps_) co_return tiering::StoreOwnership{.is_held = true};
   if (move == Move::kNewDisk && sides_.own && has_other_active_broker(*broker_)) {
     co_return ownership_of_copy(
         "this broker has a new disk, and no other broker has shown that this cluster owns the "
@@ -191,7 +187,6 @@ rt::Task<bool> EraKeeper::compare(rt::StopToken token) {
   const EraChain eras = chain(token);
   const config::Era before = metadata::era_of(*broker_->image()).value_or(config::Era());
   auto sides = co_await eras.read();
-  takes_steps_ = metadata::takes_era_steps(*broker_->image());
   sides_ = sides.value_or(EraChain::Sides{.own = metadata::era_of(*broker_->image())});
   measure_lag(before);
   tiering::StoreOwnership next;
@@ -204,7 +199,7 @@ rt::Task<bool> EraKeeper::compare(rt::StopToken token) {
     next.barred = "the store has a later state than this broker's metadata";
   } else if (location_.move() != Move::kNone && step_in(*broker_->image()) == step_at_start_) {
     next = co_await judge_move(token);
-  } else if (takes_steps_ && sides_.stored && sides_.stored->era == sides_.own &&
+  } else if (sides_.stored && sides_.stored->era == sides_.own &&
              step_in(*broker_->image()) == step_at_start_ && has_crashed(*broker_) &&
              broker_->loop0().now() - *started_ <
                  std::min(kLooksForAnswer * std::min(look_interval_, kEraLookTime),
@@ -225,7 +220,7 @@ rt::Task<bool> EraKeeper::compare(rt::StopToken token) {
   next.is_parting = sides_.parted();
   next.is_held = next.is_held || is_held(*broker_);
   next.is_unread = !sides;
-  if (may_own && takes_steps_ && !proven_) next.barred = kNotProven;
+  if (may_own && !proven_) next.barred = kNotProven;
   ownership_ = std::move(next);
   co_return may_own;
 }
@@ -236,18 +231,10 @@ rt::Task<bool> EraKeeper::part(rt::StopToken token) {
   const EraChain::Done begun = co_await eras.begin(sides_, true);
   if (begun) co_return true;
   ownership_.barred += ", and " + begun.error().message;
-  // Beside an older release no era can begin, so the partitions must not wait for one.
-  if (!metadata::has_eras_level(*broker_->image()) &&
-      begun.error().kind != objects::Error::Kind::kConditionFailed) {
-    proven_ = false;
-    ownership_ = ownership_of_copy(ownership_.barred);
-    ownership_.era = sides_.own;
-  }
   co_return false;
 }
 
 rt::Task<> EraKeeper::step(rt::StopToken token) {
-  if (!takes_steps_) co_return;
   rt::Loop& loop = broker_->loop0();
   const std::int64_t now = step_in(*broker_->image());
   const base::Duration pause = std::max(look_interval_, kEraLookTime);

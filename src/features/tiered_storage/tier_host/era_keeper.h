@@ -24,9 +24,8 @@ class EraKeeper {
   EraKeeper(BrokerServices& broker, base::Duration look_interval);
 
   [[nodiscard]] const tiering::StoreOwnership& ownership() const { return ownership_; }
-  // Returns true if one of these has changed in the metadata since the last compare(): the
-  // cluster's config::Era, metadata::takes_era_steps(), or the suspicion that the cluster runs on
-  // copied disks (metadata::doubt_of()).
+  // Returns true if the cluster's config::Era, or the suspicion that the cluster runs on copied
+  // disks (metadata::doubt_of()), has changed in the metadata since the last compare().
   [[nodiscard]] bool is_outdated() const;
   // Compares the new metadata image with the previous one; call it after each image. Returns true
   // if step() is due at once, mainly because the retention of topics has changed. The step lets the
@@ -43,7 +42,7 @@ class EraKeeper {
   [[nodiscard]] bool sees_other_store() const;
   // Notifies the controller if this broker's disk, path or address has changed, which means that
   // the cluster may run on copied disks. Each check of the store begins with this call, also while
-  // the store is unreachable: the controller must know before anybody lowers moldau.version.
+  // the store is unreachable.
   rt::Task<> report_move(rt::StopToken token);
   // Compares the config::Era in the metadata with the one in the store's owner record, and updates
   // ownership(), without taking a step. Returns true if this cluster may be the store's owner, in
@@ -87,7 +86,6 @@ class EraKeeper {
   // The metadata's step at the last of the checks that `lags_` counts.
   std::int64_t lagged_at_ = 0;
   base::Instant lags_count_until_;
-  bool takes_steps_ = false;
   // Whether the cluster was suspected of running on copied disks (metadata::doubt_of()) at the last
   // compare().
   std::string doubt_;

@@ -1,7 +1,7 @@
 // PendingDeletions holds the ids of deleted topics whose deletion is not recorded in the store yet.
 // A topic's absence from the metadata does not prove a deletion: the metadata also lacks the topics
 // of an earlier cluster with this id, which a restore needs. The metadata lists only the newest
-// deletions, and none under an older controller, so the ids are also kept in a file. Loop 0.
+// deletions, so the ids are also kept in a file. Loop 0.
 #pragma once
 
 #include <cstddef>

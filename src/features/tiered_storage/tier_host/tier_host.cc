@@ -5,6 +5,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "apis/forward.h"
@@ -33,6 +34,9 @@ constexpr base::Duration kStoreLookMin = std::chrono::seconds(1);
 constexpr base::Duration kDeletedLookEvery = std::chrono::hours(24);
 constexpr base::Duration kFlushTime = std::chrono::seconds(2);
 constexpr base::Duration kReportPauseMax = std::chrono::seconds(5);
+constexpr std::string_view kNeedsOwnLevel =
+    "moldau.version does not keep Apache Kafka out of the cluster yet. When all nodes run Moldau, "
+    "run `moldau cluster features upgrade moldau.version=9`";
 
 rt::Task<> begin_on_loop(ReplicaManager* replicas) {
   static_cast<void>(tiered_partitions_of(*replicas));
@@ -242,6 +246,8 @@ class TierHost final : public Feature {
 
   // Why this broker cannot write to a store that has the cluster's marker; empty when it can.
   rt::Task<std::string> check_writing() {
+    // A controller of Apache Kafka takes the store's id, and stores no era.
+    if (!metadata::has_own_tier(*broker_->image())) co_return std::string(kNeedsOwnLevel);
     bool may_own = co_await eras_.compare(scope_.token());
     co_await tell_early();
     if (eras_.ownership().is_parting && co_await eras_.part(scope_.token())) {

@@ -65,8 +65,6 @@ tiering::Facts TieredPartition::facts(base::LeaderEpoch epoch) const {
                        .topic = partition_->topic()};
   const ImagePtr image = all_->replicas().image();
   facts.era_epoch = metadata::era_epoch_of(*image);
-  facts.inlines_indexes =
-      image->feature_level(metadata::kMoldauVersionFeature) >= metadata::kInlineIndexesLevel;
   // Of a topic that is gone, the image may have the settings of its successor.
   const metadata::Topic* topic = image->topic(partition_->id().topic_id);
   facts.leads = facts.leads && topic != nullptr;

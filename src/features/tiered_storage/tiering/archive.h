@@ -63,7 +63,7 @@ class Archive {
   // Writes next.manifest if the stored manifest still has next.version, or creates it if that is
   // nullopt. After a write whose outcome is unknown, it reads the manifest to learn the outcome.
   // After any error, call load() again. Unless `keeps_inline` is set, segment indexes that are
-  // embedded in the manifest are first written as separate objects, which every release can read.
+  // embedded in the manifest are first written as separate objects.
   [[nodiscard]] rt::Task<Result<Stored>> commit(Stored next, bool keeps_inline = false) const;
 
   // Reads a page, an object that lists older segments (tier/manifest.h), including its expired

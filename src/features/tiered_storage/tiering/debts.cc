@@ -13,8 +13,7 @@
 
 namespace moldau::tiering {
 
-// The number lies where only a manifest that was taken over has a text. Older releases keep it
-// there as they find it, and clear it in a restore.
+// The number lies where only a manifest that was taken over has a text.
 std::int64_t switches_of(const tier::Manifest& manifest) {
   if (manifest.state == tier::State::kTakenOver) return 0;
   return base::parse_integer(manifest.heir).value_or(0);

@@ -38,7 +38,6 @@ TEST(TieredLog, KeepsAnObjectThatTheManifestHasInUseAndAsGarbage) {
 
 TEST(TieredLog, CopiesASlowLogWithTwoWritesEachTime) {
   World world;
-  world.inlines_indexes = true;
   world.config.segment_bytes = 200'000;
   world.config.local_retention_bytes = -1;
   Replica replica(world);
@@ -67,10 +66,6 @@ TEST(TieredLog, CopiesASlowLogWithTwoWritesEachTime) {
   ASSERT_TRUE(replica.visit());
   EXPECT_TRUE(world.manifest().garbage.empty());
   EXPECT_TRUE(world.keys(".idx").empty());
-  world.inlines_indexes = false;  // A downgrade.
-  ASSERT_TRUE(replica.visit());
-  EXPECT_EQ(world.manifest().inline_bytes(), 0U);
-  EXPECT_EQ(world.keys(".idx").size(), 1U);
 }
 
 TEST(TieredLog, CommitsAnUploadThatNewSettingsAllow) {

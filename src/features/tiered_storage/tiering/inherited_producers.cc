@@ -37,11 +37,6 @@ bool has_had_transactions(const logstate::ProducerState& producers) {
   });
 }
 
-bool has_merged_origins(const logstate::ProducerState& producers) {
-  return std::ranges::any_of(producers.producers(),
-                             [](const auto& one) { return record::is_reserved(one.first); });
-}
-
 }  // namespace
 
 rt::Task<Result<void>> settle_producers(rt::Loop* loop, storage::Log* log, const Facts* facts,
@@ -61,9 +56,7 @@ rt::Task<Result<void>> settle_producers(rt::Loop* loop, storage::Log* log, const
   std::vector<record::StoredBatch> markers =
       aborts_of(log->producers(), forked && log->options().fork.inherits());
   if (!markers.empty()) loop->mark("inherited transaction aborted");
-  // Without an era a replica may run release 0.7.0, which would forget the origins too.
-  const bool went_back = new_era || (inheritance.just_begun && inheritance.unnoticed &&
-                                     !has_merged_origins(log->producers()));
+  const bool went_back = new_era || (inheritance.just_begun && inheritance.unnoticed);
   // A fork forgets or inherits all producers with its first own batch.
   if (!forked && went_back && has_had_transactions(log->producers())) {
     markers.push_back(record::end_txn_batch({.committed = true,

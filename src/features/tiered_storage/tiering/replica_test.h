@@ -79,7 +79,6 @@ struct World {
   sim::Bucket bucket;
   config::TopicConfig config;
   std::optional<std::int64_t> switches;
-  bool inlines_indexes = false;
   std::size_t replicas = 0;
 };
 
@@ -147,7 +146,6 @@ class Replica final : private Pace {
             .first = first,
             .last_hope = last_hope,
             .caught_up = true,
-            .inlines_indexes = world_->inlines_indexes,
             .epoch = epoch,
             .config = std::make_shared<config::TopicConfig>(world_->config),
             .topic = base::TopicName("t"),

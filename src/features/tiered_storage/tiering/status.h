@@ -28,7 +28,6 @@ struct Status {
   base::Duration uncopied_for{0};
   // The topic's remote.log.copy.disable.
   bool copying_disabled = false;
-  bool has_inline_indexes = false;
   // True if the uploads lag more than the settings allow.
   bool overdue = false;
   // The error of the last copy cycle, as a clause. Empty if the cycle succeeded.

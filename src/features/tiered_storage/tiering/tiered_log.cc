@@ -27,8 +27,7 @@ constexpr const char* kOfEarlierTier = "the manifest is from before the tier was
 
 bool describes(const tier::Manifest& manifest, const Facts& facts) {
   return manifest.topic == facts.topic && manifest.partitions == facts.partitions &&
-         manifest.settings == facts.settings &&
-         (facts.inlines_indexes || manifest.inline_bytes() == 0);
+         manifest.settings == facts.settings;
 }
 
 config::Residency residency_of(const Facts& facts) {
@@ -187,7 +186,6 @@ Status TieredLog::status() const {
                        !is_of_removed_tier(*stored, leading.switches);
     status.copied_upto = stored->end;
     if (awaits_mending_) status.copied_upto = std::min(stored->end, suspects_.begin()->first);
-    status.has_inline_indexes = stored->inline_bytes() > 0;
     status.stored_bytes = stored->bytes();
     status.stored_segments = stored->segment_count();
     const base::Timestamp known = std::max(stored->synced, leading.caught_up);
@@ -286,7 +284,7 @@ rt::Task<TieredLog::Outcome> TieredLog::visit(Facts facts) {
   const std::int64_t lag_ms = config::copy_lag_time_of(visit.config()).count();
   leading_.copying_disabled = visit.config().remote_copy_disabled;
   leading_.switches = visit.facts.switches.value_or(0);
-  // A controller before release 0.8.0 notes no switches.
+  // A tier that a release before 0.8.0 has turned off has no count of switches.
   leading_.winds_down = !visit.facts.tiered && (leading_.winds_down || visit.facts.switches ||
                                                 visit.config().remote_delete_on_disable);
   leading_.lag_allowed_ms = 2 * sync_ms + std::min(lag_ms, kGarbageDelayMsMax);
@@ -479,7 +477,7 @@ rt::Task<TieredLog::Done> TieredLog::commit(Visit* visit, tier::Manifest next) {
   if (visit->stop->stop_requested()) co_return stopped();
   led_unchecked_.reset();
   Stored stored = CO_TRY(co_await visit->store().commit(
-      {.manifest = std::move(next), .version = leading_.version}, visit->facts.inlines_indexes));
+      {.manifest = std::move(next), .version = leading_.version}, /*keeps_inline=*/true));
   leading_.manifest = std::make_shared<const tier::Manifest>(std::move(stored.manifest));
   leading_.version = std::move(stored.version);
   leading_.reload_at = tier_->loop().now() + tier_->settings().sync_time;

@@ -47,8 +47,6 @@ struct Facts {
   bool last_hope = false;
   // True if this follower has reached the leader's high watermark.
   bool caught_up = false;
-  // True if every node can read a manifest in which segment indexes are embedded.
-  bool inlines_indexes = false;
   base::LeaderEpoch epoch{-1};
   // The leader epoch that all partitions got when the cluster last found its disks to be copied or
   // restored, or took over the store. It is 0 if that never happened (docs/internals/eras.md).

@@ -255,7 +255,7 @@ rt::Task<Result<bool>> TieredLog::copy_segment(Visit* visit, tier::Manifest* nex
   std::ignore = co_await merge(visit, next, &built);
   // The timer's small segments make up the bill, and most are merged before a page needs the index.
   // A first copy races with any sync, and has the same objects whichever wins.
-  if (visit->facts.inlines_indexes && wanted_ <= from && next->synced > base::Timestamp(0) &&
+  if (wanted_ <= from && next->synced > base::Timestamp(0) &&
       built.batches.size() <= bytes_max / tier::kMergedSegments &&
       next->inline_bytes() + built.index.size() <= kInlineBytesMax) {
     built.segment.inline_index = built.index.compacted();

@@ -2,7 +2,7 @@
 // lines. One per data directory and kind. An empty file has no entries; anything else that does not
 // fit is an error with its reason. The last line of ours has the form of an entry, and the checksum
 // of all before it: a digit that turned would be another offset, and a wrong log start takes
-// records along. Apache Kafka and older versions take it for a partition that is not there. Source:
+// records along. Apache Kafka takes it for a partition that is not there. Source:
 // server-common/.../CheckpointFile.java, storage/.../checkpoint/OffsetCheckpointFile.java. Pure;
 // any loop.
 #pragma once

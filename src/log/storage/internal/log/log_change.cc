@@ -347,21 +347,6 @@ rt::Task<Result<void>> retire_segments(LogState& log, base::Offset upto) {
   co_return co_await sync_log(log);
 }
 
-// A release before 0.14.0 may open the log next. After a promotion without a marker, only the
-// snapshot tells it which producers are inherited.
-base::SharedBytes closing_snapshot(LogState& log) {
-  const base::Offset promotion = log.log->promoted_at();
-  if (promotion == base::kNoOffset) return encode_producers(log.producer_state(), *log.store->loop);
-  std::vector<logstate::ProducerEntry> entries;
-  for (const auto& [id, entry] : log.producer_state().producers()) {
-    logstate::ProducerEntry& copy = entries.emplace_back(entry);
-    if (entry.inherited_at(promotion)) copy.coordinator_epoch = logstate::kInheritedProducer;
-  }
-  logstate::ProducerState marked;
-  marked.load(entries, log.end);
-  return encode_producers(marked, *log.store->loop);
-}
-
 }  // namespace
 
 void delete_files_later(LogState& log, std::vector<std::string> paths) {
@@ -762,7 +747,8 @@ rt::Task<Result<void>> close_files(LogState& log) {
   // One of a checkpoint may be there, not synced.
   if (log.unsynced_snapshot == log.end ||
       !std::ranges::binary_search(log.producer_snapshots, log.end)) {
-    CO_TRY(co_await write_producer_snapshot(log, log.end, closing_snapshot(log), to_sync));
+    CO_TRY(co_await write_producer_snapshot(
+        log, log.end, encode_producers(log.producer_state(), *log.store->loop), to_sync));
   }
   co_await remove_checkpoint_snapshots(log, log.end);
   // In whatever order it becomes durable: until the directory has its marker, the next start trusts

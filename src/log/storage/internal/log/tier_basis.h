@@ -1,5 +1,4 @@
-// The format of the file that stores a log's TierBasis (tier_access.h). It is not part of the file
-// moldau.tier, because older releases treat a longer moldau.tier as damaged. Use on the log's loop.
+// The format of the file that stores a log's TierBasis (tier_access.h). Use on the log's loop.
 #pragma once
 
 #include <optional>
