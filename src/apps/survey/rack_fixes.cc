@@ -51,8 +51,7 @@ RackFixes::RackFixes(metadata::SiteKind kind, const metadata::NodeRacks& racks,
                      const CheckFacts& facts, const MinIsrs& min_isrs)
     : kind_(kind), racks_(&racks), loss_(kind, racks), facts_(&facts), min_isrs_(&min_isrs) {
   serves_rules_ = std::ranges::any_of(facts.cluster.features, [](const auto& feature) {
-    return feature.name == metadata::kMoldauVersionFeature &&
-           feature.supported_max >= metadata::kRackRulesLevel;
+    return feature.name == metadata::kMoldauVersionFeature;
   });
   rule_fits_all_ = std::ranges::none_of(facts.cluster.topics, [&](const auto& topic) {
     const auto known = min_isrs.find(topic.name);

@@ -115,7 +115,7 @@ class World {
   [[nodiscard]] CheckFacts facts() const {
     CheckFacts all;
     all.cluster.features.push_back(
-        {.name = "moldau.version", .supported_max = metadata::kRackRulesLevel});
+        {.name = "moldau.version", .supported_max = metadata::kMoldauLevel});
     for (const auto& broker : placement_.brokers) {
       all.cluster.brokers.push_back({.id = broker.id, .rack = broker.rack});
     }

@@ -169,9 +169,8 @@ RackVerdict judge_rack_loss(const CheckFacts& facts) {
     if (rack.empty()) unknown.push_back(std::to_string(id.value()));
   }
   if (!unknown.empty()) {
-    verdict.unknown_racks = {
-        .what = "the rack of node " + some_of(unknown) + " is unknown",
-        .fix = "set broker.rack on every node; a controller announces it from Moldau 0.15.0 on"};
+    verdict.unknown_racks = {.what = "the rack of node " + some_of(unknown) + " is unknown",
+                             .fix = "set broker.rack on every node, also on the controllers"};
   }
   const auto judge = [&](metadata::SiteKind kind,
                          std::vector<NodeLossRisk>& risks) -> std::optional<bool> {

@@ -20,7 +20,7 @@ struct SiteLayout {
   [[nodiscard]] CheckFacts facts() const {
     CheckFacts all;
     all.cluster.features.push_back(
-        {.name = "moldau.version", .supported_max = metadata::kRackRulesLevel});
+        {.name = "moldau.version", .supported_max = metadata::kMoldauLevel});
     client::PartitionInfo partition{.leader = base::BrokerId(1)};
     for (int id = 0; const std::string& rack : brokers) {
       all.cluster.brokers.push_back({.id = base::BrokerId(++id), .rack = rack});

@@ -9,6 +9,7 @@
 #include "config/tier_settings.h"
 #include "config/topic_config.h"
 #include "metadata/era_of.h"
+#include "metadata/node_kind.h"
 #include "metadata/rack_rules.h"
 #include "metadata/replica_status.h"
 
@@ -40,7 +41,7 @@ balance::PlacementBroker placed_broker(const Facts& facts, base::BrokerId id,
   broker.available = registration->has_uncordoned_dirs();
   const auto cordoned = registration->cordoned_log_dirs.value_or(std::vector<base::DirectoryId>());
   const Usage* usage = report_of(facts, id);
-  broker.avoids_full_disks = usage != nullptr && usage->all_online.has_value();
+  broker.avoids_full_disks = usage != nullptr;
   for (const base::DirectoryId& directory : registration->log_dirs) {
     balance::Disk& disk = broker.disks.emplace_back();
     disk.cordoned = std::ranges::count(cordoned, directory) > 0;
@@ -94,8 +95,7 @@ void add_sizes(const Facts& facts, const base::TopicIdPartition& id,
       placed.bytes_copied = std::min(placed.bytes_copied, listed ? size->second : 0);
     } else {
       placed.bytes = std::max(placed.bytes, listed ? size->second : usage.other_bytes);
-      unlisted_bytes =
-          std::max(unlisted_bytes, usage.all_online ? usage.mean_other_bytes : usage.other_bytes);
+      unlisted_bytes = std::max(unlisted_bytes, usage.mean_other_bytes);
     }
   }
   placed.steady_bytes = std::max(facts.peaks.of(id), unlisted_bytes);
@@ -146,9 +146,8 @@ std::optional<Obstacle> obstacle_to_all(const metadata::Image& image) {
   for (const auto& [id, broker] : image.brokers()) {
     if (reports_usage(broker)) continue;
     const std::string number = std::to_string(id.value());
-    return Obstacle{"nothing is moved, because broker " + number +
-                        " runs Apache Kafka or a release before 0.15.0",
-                    "upgrade it, or run moldau cluster remove " + number};
+    return Obstacle{"nothing is moved, because broker " + number + " runs Apache Kafka",
+                    "replace it with Moldau, or run moldau cluster remove " + number};
   }
   const auto version = image.metadata_version();
   if (version && version->cordoned_log_dirs()) return std::nullopt;
@@ -171,9 +170,7 @@ void list_dead(const Facts& facts, base::Duration dead_time, wire::BalanceStatus
 }  // namespace
 
 bool reports_usage(const metadata::BrokerRegistration& broker) {
-  // One release has brought both the reports and this level.
-  const auto range = broker.features.find(metadata::kMoldauVersionFeature);
-  return range != broker.features.end() && range->second.max >= metadata::kRackRulesLevel;
+  return !metadata::runs_kafka(broker.features);
 }
 
 void Facts::observe() {
@@ -181,7 +178,7 @@ void Facts::observe() {
   // The metadata names a lost directory until the replica is in sync again.
   downtimes.observe_all(image, now, [&](base::BrokerId broker) {
     const Usage* usage = report_of(*this, broker);
-    return usage != nullptr && usage->all_online.value_or(false);
+    return usage != nullptr && usage->all_online;
   });
 }
 

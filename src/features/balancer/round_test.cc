@@ -41,7 +41,7 @@ class BalancerRound : public testing::Test {
   wire::RegisterBrokerRecord broker(int id, bool fenced = false) {
     return {.broker_id = BrokerId(id),
             .broker_epoch = base::BrokerEpoch(++epochs),
-            .features = {{.name = "moldau.version", .max_supported_version = 8}},
+            .features = {{.name = "moldau.version", .max_supported_version = 9}},
             .rack = "eu/" + std::to_string(id),
             .fenced = fenced,
             .log_dirs = {directory(id), directory(id, 1)}};
@@ -72,7 +72,8 @@ class BalancerRound : public testing::Test {
   void report(int id, std::int64_t used, std::int64_t replica_bytes) {
     facts.reports[BrokerId(id)] = std::make_shared<const Usage>(Usage{
         .directories = {{directory(id), {1000, 1000}}, {directory(id, 1), {1000, 1000 - used}}},
-        .other_bytes = replica_bytes});
+        .other_bytes = replica_bytes,
+        .mean_other_bytes = replica_bytes});
     facts.current.emplace(id);
   }
   void lose_third() {
@@ -318,12 +319,9 @@ TEST_F(BalancerRound, OneFullDiskOfTwoIsRelievedByAnotherBroker) {
   expect_blocked("broker 4");
 }
 
-TEST_F(BalancerRound, KafkaOlderBrokersAndAnOldMetadataVersionBlock) {
+TEST_F(BalancerRound, KafkaAndAnOldMetadataVersionBlock) {
   lose_third();
   auto second = broker(2);
-  second.features[0].max_supported_version = 7;
-  apply(second);
-  expect_blocked("broker 2 runs");
   second.features.clear();
   apply(second);
   expect_blocked("broker 2 runs");

@@ -40,11 +40,9 @@ wire::UnknownTags usage_tags(const Usage& usage) {
   for (const auto& [id, bytes] : usage.largest) {
     body.replicas.push_back({.topic_id = id.topic_id, .partition = id.partition, .bytes = bytes});
   }
-  wire::UnknownTags tags{wire::usage_body_tag(body)};
-  if (usage.all_online)
-    tags.push_back(wire::directories_body_tag(
-        {.all_online = *usage.all_online, .mean_other_bytes = usage.mean_other_bytes}));
-  return tags;
+  return {wire::usage_body_tag(body),
+          wire::directories_body_tag(
+              {.all_online = usage.all_online, .mean_other_bytes = usage.mean_other_bytes})};
 }
 
 std::optional<Usage> usage_in(const wire::UnknownTags& tags) {

@@ -40,9 +40,9 @@ struct Usage {
   std::map<base::TopicIdPartition, std::int64_t> largest = {};
   // No replica that is not in `largest` has more bytes than this.
   std::int64_t other_bytes = 0;
-  // Whether every directory of log.dirs works. Releases before 0.20.0 do not say.
-  std::optional<bool> all_online = std::nullopt;
-  // The mean size of the replicas that are not in `largest`; it comes with `all_online`.
+  // Whether every directory of log.dirs works.
+  bool all_online = false;
+  // The mean size of the replicas that are not in `largest`.
   std::int64_t mean_other_bytes = 0;
 
   void set_replicas(Sizes sizes);

@@ -78,7 +78,7 @@ void leave_traces(ApiContext& shard, const RequestContext& context,
 
 // Why some topic takes no records; empty if there is none.
 std::string demand_without_registry(const metadata::Image& image) {
-  if (image.feature_level(metadata::kMoldauVersionFeature) < metadata::kSchemaChecksLevel ||
+  if (image.feature_level(metadata::kMoldauVersionFeature) == 0 ||
       metadata::registry_is_on(image)) {
     return {};
   }
