@@ -14,10 +14,6 @@ namespace {
 // The compiler makes a few vector instructions of so many comparisons.
 constexpr std::size_t kStride = 32;
 constexpr unsigned char kDelete = 0x7F;
-// The control characters above ASCII begin with these bytes.
-constexpr unsigned char kLatinLead = 0xC2;
-constexpr unsigned char kArabicLead = 0xD8;
-constexpr unsigned char kPunctuationLead = 0xE2;
 
 unsigned char byte_of(char letter) { return static_cast<unsigned char>(letter); }
 
@@ -26,8 +22,7 @@ std::size_t plain_prefix(std::string_view text, bool utf8) {
   const unsigned char high = utf8 ? 0xFF : kDelete;
   const auto is_plain = [high](char letter) {
     const unsigned char byte = byte_of(letter);
-    return byte >= ' ' && byte <= high && byte != '"' && byte != '\\' && byte != kDelete &&
-           byte != kLatinLead && byte != kArabicLead && byte != kPunctuationLead;
+    return byte <= high && byte != '"' && byte != '\\' && !base::may_begin_control(byte);
   };
   std::size_t at = 0;
   for (; at + kStride <= text.size(); at += kStride) {

@@ -15,4 +15,9 @@ namespace moldau::base {
   return code < ' ' || (code >= 0x7f && code < 0xa0) || is_direction_code(code);
 }
 
+// Whether the UTF-8 of such a code point can begin with this byte. Other text needs no decoding.
+[[nodiscard]] constexpr bool may_begin_control(unsigned char byte) {
+  return byte < ' ' || byte == 0x7f || byte == 0xc2 || byte == 0xd8 || byte == 0xe2;
+}
+
 }  // namespace moldau::base

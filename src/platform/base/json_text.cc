@@ -24,7 +24,8 @@ bool is_plain_word(const char* bytes) {
 bool needs_json_escape(std::string_view character, JsonEscapes escapes) {
   const auto first = static_cast<unsigned char>(character[0]);
   if (first < 0x7f) return first < ' ' || first == '"' || first == '\\';
-  return escapes == JsonEscapes::kAllControls && is_control_code(code_point(character));
+  return escapes == JsonEscapes::kAllControls && may_begin_control(first) &&
+         is_control_code(code_point(character));
 }
 
 void append_json_escape(std::string& out, char32_t c, JsonEscapes escapes) {

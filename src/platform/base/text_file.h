@@ -44,7 +44,8 @@ class TextDecoder {
                                                         std::string& text);
   // Whether all further pieces would be appended as they are.
   [[nodiscard]] bool passes_bytes() const {
-    return rule_ == TextRule::kAnyBytes && encoding_ && !is_utf16();
+    return rule_ == TextRule::kAnyBytes &&
+           (encoding_ == TextEncoding::kBytes || encoding_ == TextEncoding::kUtf8);
   }
 
  private:
