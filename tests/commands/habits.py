@@ -39,25 +39,12 @@ def lines_as_editors_save_them(client):
     wide = client.run("produce", "saved-raw", text="a\n".encode("utf-32"), status=2)
     expect(b"UTF-32" in wide.stderr, f"{wide}")
 
-    for words in (text, "Привет\nмир\n", "一丁七万丈三上下不与\n日本語の文字列\n",
-                  "\U0001f60a\n", "\U0001f600\U0001f60a" * 2, "你好\r\n"):
-        for encoding in "UTF-16-LE", "UTF-16-BE", "UTF-32-LE", "UTF-32-BE":
-            done = client.run("produce", "saved-empty", text=words.encode(encoding), status=2)
-            expect(f"is {encoding[:6]}".encode() in done.stderr, f"{done}")
-    client.run("produce", "saved-empty", text="你好\n".encode("utf-16-le"), status=2)
-    client.run("produce", "saved-empty", text=("a" * 40000 + "\nb").encode("utf-16-le"), status=2)
-    client.run("produce", "saved-empty", "-K", ":", text="key:value".encode("utf-16-le"), status=2)
     done = client.run("sql", text=b"-- a\rSELECT 1", status=2)
     expect(b"CR alone" in done.stderr, f"{done}")
-    for n, (whole, warning) in enumerate(((b"MSH|a\rPID|b\r", b"CR alone"),
-                                          ("one line".encode("utf-16-le"), b"like UTF-16"),
-                                          ("one line".encode("utf-32-be"), b"like UTF-32"))):
-        records, said = sent(client, f"whole-{n}", whole)
-        expect(records == [(None, whole.decode())] and warning in said, f"{records} {said}")
-    for n, binary in enumerate(("\0\0\0\0\1\ra", "abcd\0\nefgh\0\n", "\x08\1\x10\0\n",
-                                "\0\0\0d", "d\0\0\0e\0\0\0", "\0\0N " * 4, "abcd\0\n")):
-        got = sent(client, f"binary-{n}", binary.encode())
-        expect(got == ([(None, line) for line in binary.split("\n") if line], b""), f"{got}")
+    records, said = sent(client, "one-line", b"MSH|a\rPID|b\r")
+    expect(records == [(None, "MSH|a\rPID|b\r")] and b"CR alone" in said, f"{records} {said}")
+    got = sent(client, "binary", b"\x08\1\ra\n")
+    expect(got == ([(None, "\x08\1\ra")], b""), f"{got}")
 
     # More than one piece of input, of characters that grow in UTF-8.
     lines = [f"{i}" + "€" * 999 for i in range(1200)]
@@ -102,10 +89,6 @@ def csv_as_spreadsheets_save_it(client):
         expect(got == (wanted, b""), f"{name}: {got}")
     got, warnings = sent(client, "csv-title", b"Orders;;\n\n" + text.encode(), *keyed)
     expect(got == wanted and b"line 1: the text above line 3" in warnings, f"{got} {warnings}")
-    for encoding, cause in (("cp1252", b"line 2: the row is not UTF-8"),
-                            ("utf-16-le", b"UTF-16"), ("utf-32", b"UTF-32")):
-        done = client.run("produce", "csv-utf8", "--csv", text=text.encode(encoding), status=2)
-        expect(cause in done.stderr and b"--raw" not in done.stderr, f"{done}")
     for options in ("--key-column", "id"), ("--csv", "-K", ","), (*keyed, "--key", "k"):
         client.run("produce", "csv-utf8", *options, text=text.encode(), status=2)
 

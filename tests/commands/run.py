@@ -14,7 +14,8 @@ import subprocess
 import sys
 import time
 
-from tests.commands import acls, data, habits, health, manual, metrics, nodes, settings, spellings
+from tests.commands import (acls, data, habits, health, manual, metrics, nodes, settings, spellings,
+                            text_files)
 from tests.commands.client import COMMAND_SECONDS_MAX, Client, end_on_sigterm, expect, run_checks
 from tests.lib import ports
 from tests.lib.messages import Connection
@@ -463,7 +464,7 @@ CHECKS = (first_steps, topics, keys_headers_partitions, where_to_begin, groups, 
           names_behind_options, usage,
           mistakes, *data.CHECKS, *nodes.CHECKS, *metrics.CHECKS, *health.CHECKS, *habits.CHECKS,
           *settings.CHECKS, *acls.CHECKS, *spellings.CHECKS, *manual.CHECKS, benchmark, storage,
-          raw_frames,
+          raw_frames, *text_files.CHECKS,
           killed_before_a_commit, killed_while_a_group_is_watched, killed_while_producing,
           killed_with_disk_workers_on_three_loops, listeners, dump)
 

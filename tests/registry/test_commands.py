@@ -21,6 +21,22 @@ def bet(*fields):
     return json.dumps({"type": "record", "name": "Bet", "fields": fields}, indent=1)
 
 
+def test_json_for_a_schema_is_checked_before_the_first_record(folder):
+    with registry_cluster(folder) as cluster:
+        cluster.run("topic", "create", "prices", "--partitions", 1)
+        cluster.run("schema", "add", "prices-value", "-", text='"string"')
+        good, bad = folder / "good.json", folder / "bad.json"
+        good.write_text('"5 €"\n', encoding="utf-16")
+        bad.write_text('"5 €"\n', encoding="cp1252")
+        produce = "produce", "prices", "--schema", "prices-value"
+        for inputs in (good, bad), ("--file", good, "--file", bad):
+            done = cluster.run(*produce, *inputs, status=2)
+            expect_in("bad.json is not UTF-8 in line 1", done.stderr)
+        cluster.run(*produce, "--file", good)
+        read = cluster.run("consume", "prices", "--from-beginning", "--exit", "--decode")
+        expect_equal(read.stdout, '"5 €"\n')
+
+
 def test_the_life_of_a_subject(folder):
     with registry_cluster(folder) as cluster:
         for subject, where in ("a/b", []), ("c d", ["--registry", url_of(cluster[1]) + "/"]):
