@@ -25,8 +25,7 @@ def test_idle_share_partitions_make_way_and_keep_their_progress(folder):
     """Each of the two cores may load 576 in this memory."""
     def held():
         """Unlike moldau_share_partitions, this counts those that are still loading."""
-        return sum(node.metric(f'moldau_limit_used{{limit="share.partitions",loop="{loop}"}}')
-                   for loop in range(2))
+        return node.metric('moldau_limit_used{limit="share.partitions"}')
 
     def use_the_others():
         Member(queue, port_of(node), "other").send(

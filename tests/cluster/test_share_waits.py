@@ -223,8 +223,7 @@ def test_each_leader_says_why_records_wait(folder):
 def test_windows_shrink_when_the_memory_for_groups_is_short(folder):
     """The node has 1,152 units of 4 KiB, and each full schedule takes 47."""
     def used():
-        return sum(node.metric(f'moldau_limit_used{{limit="share.partitions",loop="{loop}"}}')
-                   for loop in range(2))
+        return node.metric('moldau_limit_used{limit="share.partitions"}')
 
     def take(offset, acks):
         """That record of each partition."""

@@ -165,10 +165,12 @@ def sql_mistakes(client):
 
 def sql_reads_a_document_that_an_operator_makes(client):
     pieces = """(SELECT '{"n":' AS head, '7}' AS tail, 5 AS number)"""
-    for column, wanted in ("head || tail ->> 'n'", 7), ("-number ->> '$'", -5):
-        done = client.run("sql", "--json", f"SELECT {column} AS n FROM {pieces}")
-        expect(json.loads(done.stdout) == {"n": wanted} and b"parentheses" in done.stderr,
+    for document, path, wanted in ("head || tail", "n", 7), ("-number", "$", -5):
+        done = client.run("sql", "--json", f"SELECT ({document}) ->> '{path}' AS n FROM {pieces}")
+        expect(json.loads(done.stdout) == {"n": wanted} and b"parentheses" not in done.stderr,
                f"{done}")
+        done = client.run("sql", f"SELECT {document} ->> '{path}' FROM {pieces}", status=2)
+        expect(b"parentheses" in done.stderr, f"{done}")
     client.run("topic", "create", "pieces", "-p", "1")
     client.run("produce", "pieces", text=b'{"a":"x","n":1}\n')
     mistake = "SELECT v ->> 'a' || v ->> 'n' FROM (SELECT value AS v FROM pieces)"

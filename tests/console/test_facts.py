@@ -43,10 +43,10 @@ def test_produce_goes_by_the_schemas(folder):
         value = produce("avro", key="7", value=PAYMENT)["value"]
         expect(value == stored["value"] and value["decoded"]["text"] == PAYMENT, value)
         for body in ({"value": '{"id":1}'}, {"key": "seven", "value": None}):
-            asked = body | {"encode_key": True, "encode_value": True}
-            api.call("POST", "/v1/topics/avro/produce", asked, 400)
+            for asked in body, body | {"encode_key": True, "encode_value": True}:
+                api.call("POST", "/v1/topics/avro/produce", asked, 400)
         expect(len(api.all_records("avro")) == 3, "a refused record was written")
-        value = produce("avro", "written as plain text", value="ping")["value"]
+        value = produce("avro", "names no schema", value="ping", encode_value=False)["value"]
         expect(value["text"] == "ping", value)
         produce("avro", "deletes no record", key="7", value=None, encode_key=False)
         register("avro-key", "avro", '"long"')

@@ -68,7 +68,7 @@ def test_a_search_says_what_it_could_not_judge(folder):
                 (["-s", "error"], 1, "left out 1 line in which"),
                 (["-s", "error", "-g", "docker"], 1, ""),
                 (["--field", "User=7"], 0, "has the field User"),
-                (["--field", "not user=7"], 0, "is not understood"),
+                (["--field", "'not user'=7"], 0, "has the field not user"),
                 (["--field", "msg='docker' OR message=calm"], 2, ""),
                 (["--field", "message=calm or docker"], 0, "was read as one text"),
                 (["--field", "level>=50"], 1, "that is not a number"),
@@ -76,6 +76,8 @@ def test_a_search_says_what_it_could_not_judge(folder):
             done = cluster.run("logs", "logs", "-q", *options)
             expect(len(done.stdout.splitlines()) == count and warning in done.stderr
                    and bool(warning) == bool(done.stderr), (options, done))
+        refused = cluster.run("logs", "logs", "--field", "not found", status=2)
+        expect("put it in quotes" in refused.stderr, refused)
         post(cluster[1], "/v1/topics/logs/records", b"\0\0\0\0\x01\x08avro",
              "application/octet-stream")
         expect("seems to name a schema" in cluster.run("logs", "logs", "-g", "x").stderr, "no hint")

@@ -50,8 +50,8 @@ std::optional<std::string> header_filter_warning(std::string_view text) {
   const std::string_view value = text.substr(std::min(text.size(), name.size() + 1));
   const auto tests = logformat::parse_field_tests(text);
   // Double quotes may be those of a header that is JSON.
-  const bool plain = tests && tests->size() == 1 && tests->front().name == name &&
-                     tests->front().name_doubt.empty() && value.find_first_of("='") != 0;
+  const bool plain =
+      tests && tests->size() == 1 && tests->front().name == name && value.find_first_of("='") != 0;
   if (plain) return std::nullopt;
   return fmt::format(
       "--header takes only NAME or NAME=PATTERN, so it looks for the header \"{}\"{}; repeat it "

@@ -93,11 +93,7 @@ void print_registrys_warning(const boost::json::value& response) {
 rt::Task<schema_client::Result<boost::json::value>> post_strictly(Registry* registry,
                                                                   std::string target,
                                                                   boost::json::value body) {
-  constexpr std::int64_t kBadRequest = 400;
-  const std::string strict = target + (target.contains('?') ? "&" : "?") + "strict=true";
-  auto response = co_await ask_registry(registry, "POST", strict, body);
-  if (response || response.error().code != kBadRequest) co_return response;
-  // Release 0.10.0 refuses unknown options, and is always strict.
+  target += target.contains('?') ? "&strict=true" : "?strict=true";
   co_return co_await ask_registry(registry, "POST", std::move(target), std::move(body));
 }
 

@@ -127,10 +127,10 @@ bool FieldFilter::Tracked::passes(std::string_view json) {
 
 std::string FieldFilter::Tracked::warning(std::string_view noun) const {
   if (evidence == FieldEvidence::kNoField) {
-    constexpr std::string_view kAdvice =
-        "names count case, and begin at the top of the JSON, as in user.id";
-    return fmt::format("no {} that was searched has the field {}; {}", noun, test.name,
-                       test.name_doubt.empty() ? kAdvice : std::string_view(test.name_doubt));
+    return fmt::format(
+        "no {} that was searched has the field {}; names count case, and begin at the top of the "
+        "JSON, as in user.id",
+        noun, test.name);
   }
   if (evidence == FieldEvidence::kNoSuchValue) {
     return fmt::format(

@@ -76,15 +76,15 @@ TEST(FieldFilterTest, EachConditionMustHold) {
   EXPECT_FALSE(filter.passes(R"({"a":3,"b":2})"));
 }
 
-TEST(FieldFilterTest, ASingleTestMayHaveANameThatLooksLikeSyntax) {
+TEST(FieldFilterTest, ANameThatLooksLikeSyntaxNeedsQuotes) {
   const std::string json = R"({"!BADKEY":7,"not found":2,"logged in":true,"(ms) total":9})";
-  for (const char* text : {"!BADKEY", "not found=2", "logged in", "(ms) total>8"}) {
+  for (const char* text : {"'!BADKEY'", "\"not found\"=2", "'logged in'", "'(ms) total'>8"}) {
     EXPECT_EQ(filtered(text, {json, "{}"}), "10") << text;
   }
-  for (const char* text : {"!a", "NOT a=1", "not(a=1)", "where a=1", "a IN(1,2)", "a is null",
-                           "a like 'x%'", "\"a\":1"}) {
+  for (const char* text : {"!a", "not found", "(ms) total>8", "NOT a=1", "not(a=1)", "where a=1",
+                           "a IN(1,2)", "a is null", "a like 'x%'", "\"a\":1"}) {
     const std::string said = filtered_bets(text);
-    EXPECT_TRUE(said.starts_with("000no line") && said.contains("not understood")) << said;
+    EXPECT_TRUE(said.starts_with("error: ") && said.contains("put it in quotes")) << said;
   }
 }
 

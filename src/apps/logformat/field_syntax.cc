@@ -108,19 +108,24 @@ struct TestText {
   }
 };
 
-// For a name without quotes. Empty unless it looks like the syntax of another language.
-std::string doubt_about_name(std::string_view name, std::string_view comparison) {
+// A name without quotes must not look like the syntax of another language.
+std::expected<std::string, std::string> field_name_of(const TestText& text) {
+  const std::string_view name = text.name.substr(text.name.starts_with("$.") ? 2 : 0);
+  if (auto plain = within_quotes(name)) return std::move(*plain);
+  if (name.empty()) return std::unexpected("a test has no name; " + std::string(kFilterForms));
   if (name.starts_with('(')) {
-    return "parentheses are not supported; `and` binds more tightly than `or`";
+    return std::unexpected(
+        "parentheses are not supported; `and` binds more tightly than `or`. "
+        "If they are part of a name, put it in quotes");
   }
   const bool has_prefix =
       name != leading_word(name) && begins_with_word(name, {"not", "where", "and", "or"});
   const bool has_operator =
-      comparison.empty() &&
+      text.comparison.empty() &&
       has_later_word(name, {"in", "is", "not", "like", "ilike", "between", "contains", "~"});
-  if (!has_prefix && !has_operator && name.find_first_of("!'\"") != 0) return {};
-  return "`" + std::string(name) + "` is not understood; " + std::string(kFilterForms) +
-         ". If it is a name, put it in quotes";
+  if (!has_prefix && !has_operator && name.find_first_of("!'\"") != 0) return std::string(name);
+  return std::unexpected("`" + std::string(name) + "` is not understood; " +
+                         std::string(kFilterForms) + ". If it is a name, put it in quotes");
 }
 
 bool may_mean_more(std::string_view value) {
@@ -131,12 +136,8 @@ bool may_mean_more(std::string_view value) {
 }
 
 std::expected<FieldTest, std::string> field_test_of(const TestText& text) {
-  const std::string_view name = text.name.substr(text.name.starts_with("$.") ? 2 : 0);
-  if (name.empty()) return std::unexpected("a test has no name; " + std::string(kFilterForms));
   FieldTest test;
-  const auto plain_name = within_quotes(name);
-  test.name = plain_name.value_or(std::string(name));
-  if (!plain_name) test.name_doubt = doubt_about_name(name, text.comparison);
+  test.name = TRY(field_name_of(text));
   test.comparison = text.comparison;
   const auto plain = within_quotes(text.value);
   test.quoted = plain.has_value();
@@ -177,11 +178,6 @@ std::expected<std::vector<FieldTest>, std::string> parse_field_tests(std::string
     tests.push_back(TRY(field_test_of(TestText(text.substr(0, length)))));
     tests.back().follows_or = follows_or;
     text.remove_prefix(length);
-    // A single test may name any field, such as the !BADKEY of Go's slog.
-    const bool is_joined = tests.size() > 1 || !text.empty();
-    if (is_joined && !tests.back().name_doubt.empty()) {
-      return std::unexpected(tests.back().name_doubt);
-    }
     if (text.empty()) return tests;
     follows_or = begins_with_word(text, {"or", "||"});
     text.remove_prefix(leading_word(text).size());

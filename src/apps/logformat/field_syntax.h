@@ -17,9 +17,6 @@ struct FieldTest {
   std::string wanted;      // the value to compare with, without its quotes
   std::optional<base::Decimal> number;
   std::optional<ExactTime> time;
-  // Advice for the user if `name` may have been meant as filter syntax and not as a field's name,
-  // as with "not found". Otherwise it is empty.
-  std::string name_doubt;
   bool quoted = false;
   // True if `wanted` is taken as one value but may have been meant as several, like "won or void".
   bool ambiguous = false;

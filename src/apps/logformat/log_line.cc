@@ -282,7 +282,7 @@ std::optional<FoundField> find_in_line(const LogLine& line,
   }
   // Syslog cannot tell a tag from a first word with a colon.
   if (!line.app.empty() && test((line.app + ": ").append(line.text()))) return FoundField();
-  // Up to 0.4.0 such a value was searched whole.
+  // A line without a message is printed whole, so a match may span its fields.
   if ((across_fields || !line.has_message_member) &&
       (test(line.source) || any_plain_reading(line.source, test))) {
     return FoundField();

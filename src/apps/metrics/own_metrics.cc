@@ -645,16 +645,7 @@ void add_limit_metrics(MetricsText& text, const broker::LimitUses& limits) {
   const auto write = [&](std::string_view name, std::string_view help, auto field) {
     text.describe(name, name.ends_with("_total") ? "counter" : "gauge", help);
     for (const base::LimitUse& limit : limits.of_node) {
-      const auto value = static_cast<double>(limit.*field);
-      // The released series of these two have the label loop, so each loop shows an equal part.
-      if (limit.name != "moldau.producer.state.bytes" && limit.name != "share.partitions") {
-        text.value(name, {{"limit", limit.name}}, value);
-        continue;
-      }
-      for (std::size_t i = 0; i < limits.of_loops.size(); ++i) {
-        text.value(name, {{"limit", limit.name}, {"loop", i}},
-                   value / static_cast<double>(limits.of_loops.size()));
-      }
+      text.value(name, {{"limit", limit.name}}, static_cast<double>(limit.*field));
     }
     for (std::size_t i = 0; i < limits.of_loops.size(); ++i) {
       for (const base::LimitUse& limit : limits.of_loops[i]) {

@@ -132,7 +132,6 @@ struct Query::State {
   bool stepped = false;
   bool expects_decoding = false;
   internal::OwnErrors own_errors;
-  std::string precedence_advice;
   std::vector<ColumnForm> forms;
   std::vector<std::string> columns;
   std::vector<bool> loose;            // as in Rewritten; empty if the query runs as it is written
@@ -341,7 +340,7 @@ void Query::State::plan_decoding(serde::Reading reading) {
 }
 
 Result<void> Query::State::review(std::string_view body, const Result<Tree>& tree) {
-  if (tree) precedence_advice = TRY(internal::check_precedence(*tree));
+  if (tree) TRY(internal::check_precedence(*tree));
   // Only SQLite's plan shows which arguments a json_each() within subqueries can get.
   const internal::Program program = TRY(internal::program_of(database.get(), body));
   for (const internal::Instruction& one : program) {
@@ -520,10 +519,6 @@ Error Query::State::explain_failure() {
   if (culprit.empty()) {
     if (functions.culprit && error.message == internal::kMalformedJson) {
       error.message += " in " + internal::excerpt_of(*functions.culprit);
-      // As a record's error, this would make a dead letter of every good record.
-      if (!precedence_advice.empty()) {
-        return fail(ErrorKind::kQuery, error.message + "; " + precedence_advice).error();
-      }
     }
     for (const char* word = ", at ";
          const internal::VirtualTables::Stopped& pass : tables.stopped) {

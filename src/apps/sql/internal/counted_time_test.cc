@@ -49,7 +49,6 @@ void expect_connect_answers(CountedCases cases) {
   for (const auto& [query, rows] : cases) EXPECT_EQ(connect_answer(query), rows) << query;
 }
 
-// Release 0.11.0 knew only the counts, and gave these answers.
 TEST(CountedTime, IsItsCountWhereverThatIsRight) {
   expect_connect_answers({
       {"SELECT @day, @day + 30 FROM t", "20484|20514;20485|20515"},

@@ -97,7 +97,7 @@ TEST(JsonField, SetsMembersAsSqliteDoes) {
   }
 }
 
-// As in SQLite 3.40, whose rows were released, but for its wrong index in the path of an element.
+// As in SQLite 3.40, but for its wrong index in the path of an element.
 TEST(JsonField, NumbersNodesAndPlacesTheRootOfATree) {
   auto source = with_values({R"( {"x":"[", "a":[1,{"b":2}], "c":true})"});
   const auto rows = [&](const std::string& table) {

@@ -21,31 +21,21 @@ bool means_what_it_says(const Token& type) {
   return !type.is("INTERVAL") && std::ranges::any_of(parts, fits);
 }
 
-// An operator that SQLite applies before the -> or ->> behind its operand.
-struct EarlyOperator {
-  std::string advice;
-  bool may_be_meant = false;
-};
-
-std::optional<EarlyOperator> early_operator_of(const Expr& arrow) {
+// Advice if SQLite applies an operator before the -> or ->> behind its operand.
+std::optional<std::string> early_operator_of(const Expr& arrow) {
   using enum Expr::Kind;
   if (!arrow.is_arrow()) return std::nullopt;
   const Expr* early = arrow.operands[0];
   if (early->is(kOperator, {"||"}) && early->operands[1]->kind == kPrefix)
     early = early->operands[1];
-  const bool joins = early->is(kOperator, {"||"});
-  if (!joins && !early->is(kPrefix, {"-"})) return std::nullopt;
+  if (!early->is(kOperator, {"||"}) && !early->is(kPrefix, {"-"})) return std::nullopt;
   const Expr& document = *early->operands.back();
   // An empty text before a document leaves it one.
   if (document.kind == kLiteral || early->operands[0]->text == "''") return std::nullopt;
-  const std::string_view path = arrow.operands[1]->text;
-  // Pieces may join to a document, but a record holds a whole one. A number has no path but '$'.
-  const bool is_whole = document.is_topic_column() || document.is(kCall, {"decode"});
-  return EarlyOperator{
-      .advice = fmt::format("SQLite applies {0} to {1} before {2} takes the field; put parentheses "
-                            "around the field: {0} ({1} {2} {3})",
-                            early->word, document.text, arrow.word, path),
-      .may_be_meant = joins ? !is_whole : path == "'$'"};
+  return fmt::format(
+      "SQLite applies {0} to {1} before {2} takes the field; put parentheses around the field: "
+      "{0} ({1} {2} {3}). If {0} is meant to make the document, put them around that",
+      early->word, document.text, arrow.word, arrow.operands[1]->text);
 }
 
 bool is_aggregate(const Expr& call) {
@@ -169,14 +159,11 @@ bool takes_first_of_many(const syntax::Select& select) {
 
 }  // namespace
 
-Result<std::string> check_precedence(const syntax::Tree& tree) {
-  std::string advice;
+Result<void> check_precedence(const syntax::Tree& tree) {
   for (const Expr& expr : tree.expressions) {
-    const auto early = early_operator_of(expr);
-    if (early && !early->may_be_meant) return fail(ErrorKind::kQuery, early->advice);
-    if (early && advice.empty()) advice = early->advice;
+    if (const auto advice = early_operator_of(expr)) return fail(ErrorKind::kQuery, *advice);
   }
-  return advice;
+  return {};
 }
 
 std::vector<std::string> warnings_about(const syntax::Tree& tree, bool all_latest) {
@@ -195,7 +182,6 @@ std::vector<std::string> warnings_about(const syntax::Tree& tree, bool all_lates
           "SQLite does || before arithmetic, and computes with the joined text; put parentheses "
           "around the arithmetic, or CAST the text to a number");
     }
-    if (const auto early = early_operator_of(expr)) warnings.push_back(early->advice);
     if (expr.kind == Expr::Kind::kSubquery && !all_latest && takes_first_of_many(*expr.select)) {
       warnings.emplace_back(
           "a subquery that stands for one value gives its first row, also if it has more; read "

@@ -14,8 +14,7 @@ namespace moldau::sql::internal {
 // has only one row for each key.
 [[nodiscard]] std::vector<std::string> warnings_about(const syntax::Tree& tree, bool all_latest);
 // Fails if, by SQL's precedence, another operator is applied before ->> and so spoils the JSON
-// document on its left. If that operator may be meant to build the document, it instead returns the
-// advice to show in case the document turns out not to be JSON.
-[[nodiscard]] Result<std::string> check_precedence(const syntax::Tree& tree);
+// document on its left.
+[[nodiscard]] Result<void> check_precedence(const syntax::Tree& tree);
 
 }  // namespace moldau::sql::internal

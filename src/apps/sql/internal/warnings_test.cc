@@ -186,7 +186,8 @@ TEST(Warnings, AreNotGivenForWhatIsRight) {
 
 TEST(Warnings, RefuseAnOperatorThatTakesTheDocumentOfAField) {
   for (const std::string column : {"value ->> 'n' || '/' || value ->> 's'", "key || t.value -> 'n'",
-                                   "key || decode(value) ->> 'n'", "iif(1, -value ->> 'n', 0)"}) {
+                                   "key || decode(value) ->> 'n'", "iif(1, -value ->> 'n', 0)",
+                                   "key || lower(value) ->> 'n'"}) {
     const std::string said = warnings_of("SELECT " + column + " FROM t");
     EXPECT_TRUE(said.starts_with("refused") && said.contains("parentheses")) << column << said;
   }

@@ -1,5 +1,5 @@
-// Produces one record, with moldau.console.write: encoded by the topic's subjects, or with a
-// warning that it is not.
+// Produces one record, with moldau.console.write: encoded by the topic's subjects, unless the
+// request says otherwise.
 #include <fmt/core.h>
 
 #include "base/json_text.h"
@@ -22,7 +22,6 @@ struct ProducedPart {
   std::optional<bool> encode;
   std::string message;  // of Protobuf; empty for the first
   schema_client::LoadedSchema encoded_by;
-  std::string warning;
 
   [[nodiscard]] std::string name() const { return is_key ? "key" : "value"; }
   [[nodiscard]] json::value schema_id() const {
@@ -64,11 +63,11 @@ serde::Result<std::string> payload_by(const serde::Schema& schema, const Produce
   return schema.from_json(quoted, part.message);
 }
 
-// A request that does not ask for encoding may mean its text as it is.
-Refusable<void> leave_unencoded(ProducedPart& part, bool demanded, const std::string& why) {
-  if (part.encode.has_value() || demanded) return refusal(400, "Nothing was written: " + why);
-  part.warning = fmt::format("the {} was written as plain text: {}", part.name(), why);
-  return {};
+Refusable<void> refuse_unencoded(const ProducedPart& part, bool demanded, std::string why) {
+  if (!part.encode && !demanded) {
+    why += fmt::format("; to write the text as it is, set encode_{} to false", part.name());
+  }
+  return refusal(400, "Nothing was written: " + why);
 }
 
 rt::Task<Refusable<void>> encode_part(Call* call, const schema_client::Target* target,
@@ -85,18 +84,17 @@ rt::Task<Refusable<void>> encode_part(Call* call, const schema_client::Target* t
   if (!latest) {
     const std::string why =
         fmt::format("cannot read the schema of subject {}: {}", subject, latest.error().message);
-    // An outage must not decide whether a text that fits is encoded.
     if (latest.error().kind == schema_client::ErrorKind::kAway) {
       co_return refusal(503, "Nothing was written: " + why);
     }
-    co_return leave_unencoded(*part, demanded, why);
+    co_return refuse_unencoded(*part, demanded, why);
   }
   // A JSON Schema may only describe a topic whose readers expect plain JSON.
   if (!part->encode && !demanded && latest->schema->format() == serde::Format::kJson) co_return {};
   const auto payload =
       co_await rt::run_work(call->loop(), [&] { return payload_by(*latest->schema, *part); });
   if (!payload) {
-    co_return leave_unencoded(
+    co_return refuse_unencoded(
         *part, demanded,
         fmt::format("the {} does not fit version {} of subject {}: {}", part->name(),
                     latest->version, subject, payload.error().text()));
@@ -198,10 +196,7 @@ rt::Task<Reply> produce_record(Call* call) {
   if (const auto why = target.refusal(record)) {
     co_return refusal(target.registry_away ? 503 : 400, "Nothing was written: " + *why + ".");
   }
-  auto warnings = co_await produce_warnings(call, &target, &key, record);
-  for (const ProducedPart* part : {&key, &value}) {
-    if (!part->warning.empty()) warnings.push_back(part->warning);
-  }
+  const auto warnings = co_await produce_warnings(call, &target, &key, record);
   json::object document = CO_TRY(co_await send_one_record(call, record, index));
   document["key_schema"] = key.schema_id();
   document["value_schema"] = value.schema_id();

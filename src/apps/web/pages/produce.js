@@ -36,7 +36,11 @@ function Encoding({ part, subject: { data, error }, named, box, message }) {
         <label>Message of the ${part}<input placeholder="by @type, or the first of the schema" autocomplete="off" spellcheck=${false} ...${message} /></label>`}
       ${!box.checked && html`<${Notice}>The ${part} is written as plain text, which this schema's deserializers cannot read.<//>`}`;
   }
-  if (error && error.status !== 404) return html`<${Notice}>The ${part} may have a schema. ${format.visible(error.message)}<//>`;
+  if (error && error.status !== 404) {
+    return html`
+      <${Notice}>The ${part} may have a schema. ${format.visible(error.message)}<//>
+      <label class="toggle"><input ...${box} /><span>Encode the ${part} from JSON if it has one</span></label>`;
+  }
   return error && named && html`<${Notice}>The newest ${part} names ${schemaName(named)}, but this cluster's registry has no subject with the topic's name.
     ${" "}So this ${part} is written as plain text. <code>moldau produce</code> takes any subject and registry.<//>`;
 }
@@ -49,6 +53,8 @@ function ProduceDialog({ topic, onClose }) {
     <${Encoding} part=${part} subject=${subjects[part]} named=${newest?.[part]?.schema} box=${check(`encode_${part}`)} message=${bind(`${part}_message`)} />`;
   const encoder = (part, values) => values[`encode_${part}`] && subjects[part].data
     && { ...subjects[part].data, message: values[`${part}_message`] };
+  // Where the page knows no subject, a ticked box leaves the choice to the node.
+  const encodes = (part, values) => (values[`encode_${part}`] ? subjects[part].data && true : false);
   return html`
     <${Dialog} title="Produce a record" verb="Produce" onClose=${onClose} initial=${{ encode_key: true, encode_value: true }}
       fields=${(values, bind, check) => html`
@@ -67,7 +73,7 @@ function ProduceDialog({ topic, onClose }) {
         command: produceCommand(topic, values, { key: values.key && encoder("key", values), value: !values.tombstone && encoder("value", values) }),
         async run() {
           const body = { key: values.key || null, value: values.tombstone ? null : values.value ?? "",
-            encode_key: subjects.key.data && values.encode_key, encode_value: subjects.value.data && values.encode_value,
+            encode_key: encodes("key", values), encode_value: encodes("value", values),
             key_message: encoder("key", values)?.message, value_message: encoder("value", values)?.message,
             partition: number(values.partition), headers: Object.fromEntries(pairsOf(values.headers)) };
           const { partition, offset, warnings } = await request(`/v1${topicPath(topic, "/produce")}`, { method: "POST", body });
