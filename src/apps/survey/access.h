@@ -41,7 +41,7 @@ template <class Message>
     const std::string& what, wire::ErrorCode code, const std::optional<std::string>& message);
 
 // Of the broker that responds; all of them when `name` is empty. None when the caller may not
-// describe the cluster, or the broker is Kafka or a release before 0.3.0.
+// describe the cluster, or the broker is Kafka.
 rt::Task<std::vector<wire::PlainUser>> plain_users(client::Cluster* cluster, std::string name);
 
 // A request may name a user only once, so there is one for each mechanism. The password is

@@ -206,7 +206,7 @@ rt::Task<client::ClientResult<void>> add_health(client::Cluster& cluster, CheckF
     } else {
       response = CO_TRY(co_await cluster.call_broker<wire::DescribeLogDirsResponse>(
           asked.id, std::move(request)));
-      // A broker of an older release says nothing, as every broker does while balancing is off.
+      // A broker of Apache Kafka says nothing, as every broker does while balancing is off.
       if (!facts.balancing || facts.balancing->state == wire::BalanceStatus::State::kOff) {
         facts.balancing =
             wire::balance_status_in(response.unknown_tags).value_or(wire::BalanceStatus());

@@ -63,7 +63,7 @@ struct ClusterFacts {
   }
 };
 
-// Adds the topics that the user may not describe. Apache Kafka and releases up to 0.12.0 tell none.
+// Adds the topics that the user may not describe. Apache Kafka reports none.
 [[nodiscard]] rt::Task<client::ClientResult<void>> add_hidden_topics(client::Cluster* cluster,
                                                                      ClusterFacts* facts);
 

@@ -21,7 +21,7 @@ struct NodeSettings {
   const config::BrokerConfig& config;
   std::size_t nodes = 1;         // of the cluster
   bool maybe_more = false;       // `nodes` are those that a file tells of
-  bool authorizer_works = true;  // not in releases of Moldau without ACLs
+  bool authorizer_works = true;  // false if a broker reports that the setting has no effect
   bool running = false;          // the settings come from a broker, and not from a file
   bool remote_brokers = false;   // some broker advertises an address that is not loopback
   base::BrokerId id = base::kNoBroker;

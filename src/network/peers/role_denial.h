@@ -1,5 +1,5 @@
-// Some nodes do not check whom a connection is meant for: controllers of Kafka and of Moldau 0.1,
-// and Kafka's brokers without KIP-1242. There a stale name shows only in errors that last: the node
+// Some nodes do not check whom a connection is meant for: Kafka's controllers, and its
+// brokers without KIP-1242. There a stale name shows only in errors that last: the node
 // denies being the controller, the leader or the coordinator. Pure; any loop.
 #pragma once
 

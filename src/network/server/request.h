@@ -85,7 +85,7 @@ struct ServedApi {
     return key != wire::ApiKey::kProduce && !fetches_records();
   }
   // The response is not sent if the user was deleted meanwhile. A fetch would bring it later
-  // records, and an older controller makes a token that comes after the deletion.
+  // records, and Kafka's controller makes a token that comes after the deletion.
   [[nodiscard]] bool must_not_outlast_account() const {
     return fetches_records() || key == wire::ApiKey::kCreateDelegationToken;
   }

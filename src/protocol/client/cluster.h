@@ -46,7 +46,7 @@ struct PartitionInfo {
   base::LeaderEpoch leader_epoch = base::kNoLeaderEpoch;
   std::vector<base::BrokerId> replicas;
   std::vector<base::BrokerId> isr;
-  // Those of `replicas` that a move is adding. Apache Kafka and releases before 0.20.0 name none.
+  // Those of `replicas` that a move is adding. Apache Kafka names none.
   std::vector<base::BrokerId> adding{};
 
   [[nodiscard]] static PartitionInfo of(

@@ -149,8 +149,8 @@ rt::Task<> KeyLookup::ask(base::BrokerId leader, std::size_t first,
   auto response = co_await (*channel)->call<wire::LookUpKeysResponse>(
       std::move(request), wire::LookUpKeysRequest::kStableVersion, until);
   if (!response && response.error().kind == ClientErrorKind::kUnsupported) {
-    response.error().message = "broker " + std::to_string(leader.value()) +
-                               " cannot look keys up: it is Apache Kafka, or an older Moldau";
+    response.error().message =
+        "broker " + std::to_string(leader.value()) + " cannot look keys up: it is Apache Kafka";
   }
   if (!response) co_return note(std::move(response).error());
   for (auto& partition : response->partitions) take(partition, first);

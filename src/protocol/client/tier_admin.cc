@@ -17,8 +17,7 @@ rt::Task<ClientResult<wire::ManageTierResponse>> ask_about_tier_job(
     Cluster* cluster, wire::ManageTierRequest request) {
   auto response = co_await cluster->call_named<wire::ManageTierResponse>(std::move(request));
   if (!response && response.error().kind == ClientErrorKind::kUnsupported) {
-    response.error().message =
-        "this cluster has no tier of Moldau: a broker is Apache Kafka, or Moldau before 0.6.0";
+    response.error().message = "this cluster has no tier of Moldau: a broker is Apache Kafka";
   }
   if (!response || response->error_code == wire::ErrorCode::kNone) co_return response;
   co_return fail(response->error_code, response->error_message.empty()

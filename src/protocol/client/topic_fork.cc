@@ -110,8 +110,8 @@ rt::Task<ClientResult<void>> TopicFork::plan_once() {
     request.at = options_.at.value_or(base::kNoTimestamp);
     auto response = co_await cluster_->call_broker<wire::PlanForkResponse>(leader, request);
     if (!response && response.error().kind == ClientErrorKind::kUnsupported) {
-      response.error().message = "broker " + std::to_string(leader.value()) +
-                                 " cannot fork topics: it is Apache Kafka, or an older Moldau";
+      response.error().message =
+          "broker " + std::to_string(leader.value()) + " cannot fork topics: it is Apache Kafka";
     }
     if (!response) co_return std::unexpected(std::move(response).error());
     for (ForkPlan& plan : response->partitions) {

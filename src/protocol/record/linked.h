@@ -19,8 +19,7 @@ inline constexpr std::int64_t kOriginMask = (std::int64_t{1} << 48) - 1;
 inline constexpr base::ProducerId kResetProducerId{kReservedProducerBase};
 // With this epoch the marker concerns only the producers of transactions (frozen).
 inline constexpr base::ProducerEpoch kResetOfTransactions{1};
-// With this epoch a promotion has written it, and the new writer inherits the producers. Releases
-// before 0.9.0 forget them all (frozen).
+// With this epoch a promotion has written it, and the new writer inherits the producers (frozen).
 inline constexpr base::ProducerEpoch kResetByPromotion{2};
 
 // Apache Kafka counts its producer ids from 0, as new clusters did before release 0.9.0. So another

@@ -60,7 +60,6 @@ rt::Task<Result<Response>> send_call(client::Cluster* cluster, const Call* call,
 
 rt::Task<Result<void>> ClusterRegistry::check_ids_of(std::string topic) {
   Call call{.target = "/moldau/foreign-ids/" + escaped(topic + "-value")};
-  // A broker of 0.9.0 lacks the route.
   if (co_await body_of(std::move(call)) != "true") co_return {};
   co_return fail(
       ErrorKind::kRefused,

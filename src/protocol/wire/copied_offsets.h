@@ -1,5 +1,5 @@
 // Tagged fields of our own by which a link tells the offsets that it has copied from those that
-// consumers have committed. Kafka and older releases pass over them. Pure; any loop.
+// consumers have committed. Kafka passes over them. Pure; any loop.
 #pragma once
 
 #include "wire/group_tags.h"

@@ -14,7 +14,7 @@
 namespace moldau::wire {
 
 // The principal as which a node sends a RenewDelegationToken that does not renew the token, but
-// adds the PLAIN tags that it lacks. No login yields this principal. Older controllers refuse the
+// adds the PLAIN tags that it lacks. No login yields this principal. Kafka's controllers refuse the
 // request, since the principal is not among the token's renewers.
 inline constexpr std::string_view kTokenBinder = "Node:plain-users";  // frozen
 

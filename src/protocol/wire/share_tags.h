@@ -1,5 +1,4 @@
-// Tagged fields of our own for share groups. Kafka and older releases pass over them. Pure; any
-// loop.
+// Tagged fields of our own for share groups. Kafka passes over them. Pure; any loop.
 #pragma once
 
 #include <algorithm>

@@ -176,8 +176,9 @@ rt::Task<RegistryReply> RegistryRouter::forward_to(base::BrokerId leader,
   }
   const std::string who = "Broker " + std::to_string(leader.value()) + " leads _schemas and ";
   if (response.error().kind == client::ClientErrorKind::kUnsupported) {
-    co_return refused_call(registry::Code::kNoLeader,
-                           who + "has no schema registry. Upgrade it, or move the leadership.");
+    co_return refused_call(
+        registry::Code::kNoLeader,
+        who + "has no schema registry. Replace it with Moldau, or move the leadership.");
   }
   const std::string why = who + "does not respond: " + response.error().message + ".";
   co_return question->call.changes() ? outcome_unknown(why) : not_done(why);

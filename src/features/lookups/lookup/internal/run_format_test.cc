@@ -119,7 +119,7 @@ TEST(RunFormat, ATableSortsAlsoHashesThatBeginAlike) {
   EXPECT_TRUE(KeyTable().sorted().empty());
 }
 
-// Each release reads the runs of the others. The hash is of the file that 0.4.0 makes of them.
+// Stored runs must stay readable. The hash is of the file that 0.4.0 makes of them.
 TEST(RunFormat, TheBytesOfARunStay) {
   base::Rng rng(5);
   const BuiltRun run = run_of(table_of(drawn_entries(rng, 0, 3000)));
