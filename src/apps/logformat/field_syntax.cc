@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "logformat/json_fields.h"
 
 namespace moldau::logformat {
@@ -18,19 +19,13 @@ constexpr std::string_view kFilterForms =
 
 using FilterWords = std::initializer_list<std::string_view>;
 
-std::string_view without_padding(std::string_view text) {
-  text.remove_prefix(std::min(text.size(), text.find_first_not_of(kFilterSpaces)));
-  return text.substr(0, text.find_last_not_of(kFilterSpaces) + 1);
-}
-
 std::string_view leading_word(std::string_view text) {
   return text.substr(0, text.find_first_of(" \t\r\n("));
 }
 
 bool begins_with_word(std::string_view text, FilterWords words) {
   return std::ranges::any_of(words, [given = leading_word(text)](std::string_view word) {
-    return std::ranges::equal(given, word, {},
-                              [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; });
+    return base::same_in_any_case(given, word);
   });
 }
 
@@ -94,15 +89,15 @@ struct TestText {
   std::string_view value;
 
   explicit TestText(std::string_view text) {
-    text = without_padding(text);
+    text = base::trim(text, kFilterSpaces);
     const std::size_t from = quoted_length(text);
     const std::size_t at =
         std::min({text.find_first_of("=<>", from), text.find("!=", from), text.size()});
-    name = without_padding(text.substr(0, at));
+    name = base::trim(text.substr(0, at), kFilterSpaces);
     text.remove_prefix(at);
     const bool is_long = text.starts_with("<>") || (text.size() > 1 && text[1] == '=');
     comparison = text.substr(0, is_long ? 2 : 1);
-    value = without_padding(text.substr(comparison.size()));
+    value = base::trim(text.substr(comparison.size()), kFilterSpaces);
     if (comparison == "==") comparison = "=";
     if (comparison == "<>") comparison = "!=";
   }

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/number_text.h"
+#include "base/text.h"
 #include "logformat/otlp.h"
 #include "logformat/search.h"
 
@@ -55,9 +56,7 @@ const PartName* part_named(const JsonField& field) {
   for (const JsonStep& step : field.path) {
     if (step.index || size + step.name.size() >= name.size()) return nullptr;
     if (size > 0) name[size++] = '.';
-    for (const char c : step.name) {
-      name[size++] = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-    }
+    for (const char c : step.name) name[size++] = base::lower(c);
   }
   const auto found = kParts.find({name.data(), size});
   return found == kParts.end() ? nullptr : &found->second;

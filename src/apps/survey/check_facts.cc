@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "base/text.h"
 #include "client/link_admin.h"
 #include "client/settings_admin.h"
 #include "config/describe.h"
@@ -405,7 +406,7 @@ rt::Task<> drop_unproven_hangs(client::Cluster* cluster, CheckFacts* facts) {
     co_return;
   }
   const std::size_t dropped = std::erase_if(facts->open_transactions, lacks_owner);
-  facts->not_seen.push_back(counted(dropped, "open transaction", "open transactions") +
+  facts->not_seen.push_back(base::counted(dropped, "open transaction") +
                             ", because you may not describe every transactional id");
 }
 

@@ -204,8 +204,8 @@ std::string RackFixes::words(const RackFix& fix, std::span<const std::string> to
   std::string commands;
   for (const std::string& topic : topics.first(std::min(topics.size(), kTopicsInFixMax))) {
     if (facts_->cluster.hidden.contains(base::TopicName(topic))) continue;
-    commands += fmt::format("{}moldau config set topic {} {}", commands.empty() ? "" : " && ",
-                            topic, fix.topic_settings);
+    base::append_listed(
+        commands, fmt::format("moldau config set topic {} {}", topic, fix.topic_settings), " && ");
   }
   return commands.empty() ? kCheckWithAllTopics : fix.text + commands;
 }

@@ -8,6 +8,7 @@
 
 #include <fmt/core.h>
 
+#include "base/text.h"
 #include "config/residency.h"
 #include "metadata/rack_loss.h"
 #include "survey/finding.h"
@@ -89,7 +90,7 @@ class SiteJudge {
       risks.push_back(
           {.what = fmt::format("writes would stop without {} {}, which has {} of the quorum's {}",
                                word_, found.needed_always, there,
-                               counted(voters.size(), "voter", "voters")),
+                               base::counted(voters.size(), "voter")),
            .fix = fixes_.for_voters_in(found.needed_always)});
     } else if (!found.none()) {
       risks.push_back(
@@ -135,8 +136,8 @@ class SiteJudge {
         "{} {}",
         harmed.sites.size() == 1 ? std::string(word_) : fmt::format("one of the {}s", word_),
         some_of({harmed.sites.begin(), harmed.sites.end()}));
-    const std::string topics = fmt::format(
-        "{} ({})", counted(harmed.topics.size(), "topic", "topics"), some_of(harmed.topics));
+    const std::string topics = fmt::format("{} ({})", base::counted(harmed.topics.size(), "topic"),
+                                           some_of(harmed.topics));
     if (harm == SiteHarm::kLostRecords) {
       return fmt::format("records could be lost with {}, which can commit alone for {}", sites,
                          topics);

@@ -5,13 +5,14 @@
 
 #include <fmt/core.h>
 
+#include "base/text.h"
 #include "survey/settings_rules.h"
 
 namespace moldau::survey {
 namespace {
 
 void append_command(std::string& commands, const std::string& command) {
-  commands += (commands.empty() ? "" : " && ") + command;
+  base::append_listed(commands, command, " && ");
 }
 
 // `cluster remove` also takes the node's vote, which needs a dynamic quorum and a majority of the

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "security/identity_provider.h"
 #include "security/sasl_text.h"
 
@@ -17,7 +18,7 @@ template <class T>
 using Read = std::expected<T, std::string>;
 
 std::string setting_text(const config::Layers& layers, std::string_view key) {
-  return std::string(security::without_blanks(layers.get(key).value_or("")));
+  return std::string(base::trim(layers.get(key).value_or(""), base::kWhitespace));
 }
 
 // Without "." and "..", and without a '/' at its end.
@@ -85,7 +86,7 @@ Server aws_server(const config::Layers& layers, const std::string& service,
       kAwsPartitions,
       [&](const AwsPartition& one) { return region.starts_with(one.region_prefix); });
   const auto is_on = [&](std::string_view key) {
-    return security::ascii_lower(setting_text(layers, key)) == "true";
+    return base::lower(setting_text(layers, key)) == "true";
   };
   const bool is_s3 = service == "s3";
   const bool dual_stack = is_on("moldau.tier.s3.dualstack");
@@ -100,7 +101,7 @@ Server aws_server(const config::Layers& layers, const std::string& service,
 
 // The domain is not enough: a MinIO on EC2 or behind a load balancer has a name in it, too.
 bool is_aws_s3(const Server& server) {
-  std::string host = "." + security::ascii_lower(server.endpoint.host);
+  std::string host = "." + base::lower(server.endpoint.host);
   if (host.ends_with('.')) host.pop_back();
   const auto has_host = [&](const AwsPartition& one) { return host.ends_with(one.domain); };
   return std::ranges::any_of(kAwsPartitions, has_host) && !host.contains(".elb.") &&
@@ -111,7 +112,7 @@ bool is_aws_s3(const Server& server) {
 bool is_container_agent(const std::string& host) {
   std::array<std::byte, 16> address{};
   const auto size = rt::parse_address(host, address);
-  if (!size) return security::ascii_lower(host) == "localhost";
+  if (!size) return base::lower(host) == "localhost";
   if (*size == 4 && address[0] == std::byte{127}) return true;
   constexpr std::array kAgents{"::1", "169.254.170.2", "169.254.170.23", "fd00:ec2::23"};
   return std::ranges::any_of(kAgents, [&](const char* text) {

@@ -12,6 +12,7 @@
 #include <boost/version.hpp>
 
 #include "base/number_text.h"
+#include "base/text.h"
 #include "security/sasl_text.h"
 
 namespace moldau::security {
@@ -22,12 +23,12 @@ namespace {
 // nobody reads, a length beside chunks.
 std::string framing_head(std::string_view head) {
   const auto lines = split_at(head, '\n');
-  std::string status(without_blanks(lines.front()));
+  std::string status(base::trim(lines.front(), base::kWhitespace));
   if (status.find(' ') == status.rfind(' ')) status += ' ';
   std::string length;
   std::string chunks;
   for (const std::string_view line : lines) {
-    const std::string field = ascii_lower(without_blanks(line));
+    const std::string field = base::lower(base::trim(line, base::kWhitespace));
     if (field.starts_with("content-length:")) length = field + "\r\n";
     if (field.starts_with("transfer-encoding:") && field.ends_with("chunked")) {
       chunks = field + "\r\n";
@@ -43,11 +44,11 @@ void keep_fields(std::string_view head, HttpResponse& response) {
   for (const std::string_view line : split_at(head, '\n')) {
     const std::size_t colon = line.find(':');
     if (colon == std::string_view::npos || response.fields.size() == kFieldsMax) continue;
-    response.fields.emplace_back(ascii_lower(line.substr(0, colon)),
-                                 without_blanks(line.substr(colon + 1)));
+    response.fields.emplace_back(base::lower(line.substr(0, colon)),
+                                 base::trim(line.substr(colon + 1), base::kWhitespace));
   }
   response.keeps_alive =
-      head.starts_with("HTTP/1.1") && !ascii_lower(response.field("connection")).contains("close");
+      head.starts_with("HTTP/1.1") && !base::lower(response.field("connection")).contains("close");
 }
 
 }  // namespace

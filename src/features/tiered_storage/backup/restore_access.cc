@@ -8,6 +8,7 @@
 
 #include "backup/reports.h"
 #include "backup/restore.h"
+#include "base/text.h"
 #include "metadata/access_item.h"
 #include "peers/peer_channel.h"
 #include "raft/voter_set.h"
@@ -224,7 +225,7 @@ rt::Task<bool> restore_access(Job* job, const OldCluster* old) {
   }
   if (!co_await add_acls(job, access.first_acls)) co_return false;
   if (old->backup.tokens > 0) {
-    job->remark(word::kNotRestored, std::to_string(old->backup.tokens) + " delegation token(s)",
+    job->remark(word::kNotRestored, base::counted(old->backup.tokens, "delegation token"),
                 "a backup holds none; their owners create new ones");
   }
   co_await add_users_and_quotas(job, std::move(access.others));

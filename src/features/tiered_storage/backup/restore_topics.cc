@@ -23,6 +23,7 @@
 #include "config/topic_config.h"
 #include "controller/controller.h"
 #include "link_state/linked_topic.h"
+#include "rt/random.h"
 #include "security/fork_ticket.h"
 #include "tier/names.h"
 
@@ -69,13 +70,6 @@ void note_fork_point(links::Offsets& points, const OldTopic& old, std::size_t pl
       kept.epochs, [first = *epoch](const auto& one) { return one.epoch.value() >= first; });
   points.resize(std::max(points.size(), place + 1), base::Offset(0));
   points[place] = own == kept.epochs.end() ? kept.end : own->start_offset;
-}
-
-base::Uuid draw_topic_secret(rt::Loop& loop) {
-  std::array<std::byte, 2 * sizeof(std::uint64_t)> bytes{};
-  loop.fill_random(bytes);
-  return {.msb = base::load_be<std::uint64_t>(bytes.data()),
-          .lsb = base::load_be<std::uint64_t>(bytes.data() + sizeof(std::uint64_t))};
 }
 
 wire::ChangeLinksRequest::Change creation_of(const Restoration& topic) {
@@ -202,7 +196,7 @@ rt::Task<Outcome<void>> TopicRestore::begin(Restoration* topic) {
   if (!topic->note.attempts.empty()) topic->attempt = topic->note.attempts.back();
   if (topic->attempt.secret.is_zero() || topic->attempt.creating ||
       topic->attempt.take_over != take_over) {
-    topic->attempt = {.secret = draw_topic_secret(job_->loop()), .take_over = take_over};
+    topic->attempt = {.secret = rt::random_secret(job_->loop()), .take_over = take_over};
     if (old.tiered) CO_TRY(co_await write_note(topic));
   }
   topic->attempt.cut_time = old_->cut_time();

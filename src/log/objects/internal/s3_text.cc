@@ -11,6 +11,7 @@
 
 #include "base/iso_time.h"
 #include "base/number_text.h"
+#include "base/text.h"
 #include "security/sasl_text.h"
 
 namespace moldau::objects::internal {
@@ -31,7 +32,7 @@ pugi::xml_node root_of(pugi::xml_document& document, std::string_view xml, const
 }
 
 bool is_truncated(const pugi::xml_node& root) {
-  return security::ascii_lower(security::without_blanks(root.child_value("IsTruncated"))) == "true";
+  return base::lower(base::trim(root.child_value("IsTruncated"), base::kWhitespace)) == "true";
 }
 
 std::optional<LeasedKey> leased_key(std::string id, std::string secret, std::string token,
@@ -179,7 +180,7 @@ std::optional<LeasedKey> parse_assumed_role(std::string_view xml) {
                                  .child("AssumeRoleWithWebIdentityResult")
                                  .child("Credentials");
   const auto text = [&key](const char* name) {
-    return std::string(security::without_blanks(key.child_value(name)));
+    return std::string(base::trim(key.child_value(name), base::kWhitespace));
   };
   return leased_key(text("AccessKeyId"), text("SecretAccessKey"), text("SessionToken"),
                     text("Expiration"));
