@@ -10,7 +10,6 @@
 #include "base/text.h"
 #include "config/internal/values_reader.h"
 #include "config/memory_budget.h"
-#include "config/rack_settings.h"
 #include "config/table.h"
 #include "config/tls_settings.h"
 
@@ -78,12 +77,10 @@ std::map<std::string, ListenerLimits> resolve_listeners(const Layers& layers) {
   return limits;
 }
 
-// Earlier releases start with these invalid values, so each is only a warning.
-bool is_passed_over(std::string_view name, std::string_view text) {
-  if (name == "telemetry.max.bytes" || name.ends_with("sasl.kerberos.ticket.renew.window.factor")) {
-    return text.contains("${");
-  }
-  return (name.starts_with("moldau.balance.") || is_rack_key(name)) && !is_readable(name, text);
+// Only Kerberos logins and client metrics read these keys, so a reference in them need not resolve.
+bool is_unresolved_option(std::string_view name, std::string_view text) {
+  return text.contains("${") && (name == "telemetry.max.bytes" ||
+                                 name.ends_with("sasl.kerberos.ticket.renew.window.factor"));
 }
 
 // What is to be said about a line of the file, other than that its value is wrong.
@@ -95,7 +92,7 @@ std::optional<Problem> judge(const std::string& name, const Property& property,
   // A reference that nothing depends on need not resolve.
   const bool unresolved = !key->honoured() && property.value.contains("${");
   if (auto parsed = parse_value(*key, property.value); !parsed && !unresolved) {
-    const bool ignored = is_passed_over(name, property.value);
+    const bool ignored = is_unresolved_option(name, property.value);
     return Problem{.kind = ignored ? Problem::Kind::kUnknownKey : Problem::Kind::kError,
                    .key = name,
                    .message = parsed.error() + (ignored ? "; the setting is ignored" : ""),
@@ -324,7 +321,7 @@ std::optional<Problem> zookeeper_file(const Properties& properties) {
 Layers file_layer(const Properties& properties) {
   Layers layers;
   for (const auto& [key, property] : properties.entries()) {
-    if (!is_passed_over(key, property.value)) layers.file[key] = property.value;
+    if (!is_unresolved_option(key, property.value)) layers.file[key] = property.value;
   }
   // node.id and its old name stand for each other.
   const auto copy = [&](const char* from, const char* to) {

@@ -343,17 +343,34 @@ TEST(BrokerConfig, TakesWhatKafkaTakesAndBlamesTheRightKey) {
   EXPECT_EQ(errors_with("process.roles", "both"), Keys{"process.roles"});
 }
 
-TEST(BrokerConfig, AnInvalidValueForBalancingOrRacksIsAWarningAndCountsAsNotSet) {
+TEST(BrokerConfig, AnInvalidValueForBalancingOrRacksRefusesTheStart) {
   for (const char* key :
        {"moldau.balance.enable", "moldau.balance.rate", "moldau.min.insync.racks"}) {
     Properties properties = default_properties("data");
     properties.set(key, "fast");
     const LoadedConfig loaded = load(properties);
-    EXPECT_TRUE(loaded.ok());
-    ASSERT_EQ(loaded.problems.size(), 1U);
+    EXPECT_FALSE(loaded.ok());
+    ASSERT_FALSE(loaded.problems.empty());
     EXPECT_TRUE(loaded.problems[0].message.contains("Invalid value fast"));
-    EXPECT_FALSE(loaded.config.layers.is_set(key));
   }
+}
+
+TEST(BrokerConfig, AValueForStreamsGroupsMustBeWithinItsBounds) {
+  for (const auto& [key, value] : {std::pair("group.streams.session.timeout.ms", "10000"),
+                                   {"group.streams.heartbeat.interval.ms", "20000"},
+                                   {"group.streams.assignment.interval.ms", "20000"},
+                                   {"group.streams.task.offset.interval.ms", "1000"},
+                                   {"group.streams.num.standby.replicas", "3"}}) {
+    Properties properties = default_properties("data");
+    properties.set(key, value);
+    EXPECT_FALSE(load(properties).ok()) << key;
+  }
+  Properties properties = default_properties("data");
+  properties.set("group.streams.min.session.timeout.ms", "1000");
+  properties.set("group.streams.session.timeout.ms", "10000");
+  EXPECT_TRUE(load(properties).ok());
+  properties.set("group.streams.session.timeout.ms", "5000");
+  EXPECT_FALSE(load(properties).ok()) << "no longer than the heartbeat interval";
 }
 
 TEST(BrokerConfig, AZooKeeperFileGetsOneErrorThatSaysSo) {

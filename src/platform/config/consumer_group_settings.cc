@@ -11,18 +11,37 @@
 namespace moldau::config::internal {
 namespace {
 
-void check_consumer_bounds(ValuesReader& values, const std::string& what) {
-  const std::string key = "group.consumer." + what;
-  const std::string lowest = "group.consumer.min." + what;
-  const std::string highest = "group.consumer.max." + what;
-  if (!values.is_good(key) || !values.is_good(lowest) || !values.is_good(highest)) return;
-  const auto said = [&](const std::string& name) {
-    return name + " (" + std::to_string(values.int64(name)) + ")";
-  };
-  values.require(values.int64(key) >= values.int64(lowest), key,
-                 said(key) + " must be greater than or equal to " + said(lowest));
-  values.require(values.int64(key) <= values.int64(highest), key,
-                 said(key) + " must be less than or equal to " + said(highest));
+std::string with_value(ValuesReader& values, const std::string& key) {
+  return key + " (" + std::to_string(values.int64(key)) + ")";
+}
+
+void check_at_least(ValuesReader& values, const std::string& key, const std::string& lowest) {
+  if (!values.is_good(key) || !values.is_good(lowest)) return;
+  values.require(
+      values.int64(key) >= values.int64(lowest), key,
+      with_value(values, key) + " must be greater than or equal to " + with_value(values, lowest));
+}
+
+void check_at_most(ValuesReader& values, const std::string& key, const std::string& highest) {
+  if (!values.is_good(key) || !values.is_good(highest)) return;
+  values.require(
+      values.int64(key) <= values.int64(highest), key,
+      with_value(values, key) + " must be less than or equal to " + with_value(values, highest));
+}
+
+// `prefix` is "group.consumer." or "group.streams.".
+void check_group_times(ValuesReader& values, const std::string& prefix) {
+  for (const char* what :
+       {"session.timeout.ms", "heartbeat.interval.ms", "assignment.interval.ms"}) {
+    check_at_least(values, prefix + what, prefix + "min." + what);
+    check_at_most(values, prefix + what, prefix + "max." + what);
+  }
+  const std::string heartbeat = prefix + "heartbeat.interval.ms";
+  const std::string session = prefix + "session.timeout.ms";
+  if (!values.is_good(heartbeat) || !values.is_good(session)) return;
+  values.require(
+      values.int64(heartbeat) < values.int64(session), heartbeat,
+      with_value(values, heartbeat) + " must be less than " + with_value(values, session));
 }
 
 // Kafka also takes the names of Java classes. Those of its own two mean the same here; a file that
@@ -63,18 +82,7 @@ void read_consumer_groups(ValuesReader& values, ConsumerGroupSettings& groups) {
   const std::vector<std::string> policy{values.text("group.consumer.migration.policy")};
   groups.upgrades = has_word(policy, "bidirectional") || has_word(policy, "upgrade");
   groups.downgrades = has_word(policy, "bidirectional") || has_word(policy, "downgrade");
-
-  for (const char* what :
-       {"session.timeout.ms", "heartbeat.interval.ms", "assignment.interval.ms"}) {
-    check_consumer_bounds(values, what);
-  }
-  const std::string heartbeat = "group.consumer.heartbeat.interval.ms";
-  const std::string session = "group.consumer.session.timeout.ms";
-  if (!values.is_good(heartbeat) || !values.is_good(session)) return;
-  values.require(groups.heartbeat_interval < groups.session_timeout, heartbeat,
-                 heartbeat + " (" + std::to_string(groups.heartbeat_interval.count()) +
-                     ") must be less than " + session + " (" +
-                     std::to_string(groups.session_timeout.count()) + ")");
+  check_group_times(values, "group.consumer.");
 }
 
 void read_streams_groups(ValuesReader& values, StreamsGroupSettings& groups) {
@@ -97,6 +105,10 @@ void read_streams_groups(ValuesReader& values, StreamsGroupSettings& groups) {
   groups.acceptable_recovery_lag = values.int64("group.streams.acceptable.recovery.lag");
   groups.rack_tags = join_list(values.list("group.streams.rack.aware.assignment.tags"));
   groups.enabled = has_word(values.list("group.coordinator.rebalance.protocols"), "streams");
+  check_group_times(values, "group.streams.");
+  check_at_least(values, "group.streams.task.offset.interval.ms",
+                 "group.streams.min.task.offset.interval.ms");
+  check_at_most(values, "group.streams.num.standby.replicas", "group.streams.max.standby.replicas");
 }
 
 }  // namespace moldau::config::internal

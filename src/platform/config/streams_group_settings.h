@@ -8,9 +8,7 @@
 
 namespace moldau::config {
 
-// A group may override these values, within the bounds that the _min and _max fields set. The
-// broker's own values apply even outside the bounds, because nodes of 0.5.0 started with such
-// files.
+// A group may override these values, within the bounds that the _min and _max fields set.
 struct StreamsGroupSettings {
   base::Milliseconds64 session_timeout{0};
   base::Milliseconds64 session_timeout_min{0};
