@@ -38,7 +38,7 @@ rt::Task<bool> any_broker_counts_added_replicas(client::Cluster* cluster) {
 }
 
 // A partition with fewer replicas than min.insync.replicas takes writes while all are in sync.
-// Apache Kafka and releases up to 0.2.0 count a replica that is being added too, and so would stop
+// Apache Kafka counts a replica that is being added too, and so would stop
 // writes until it has caught up. With such brokers the topic has, during the copy, the minimum that
 // was in effect for it.
 rt::Task<client::ClientResult<void>> move_without_refusals(client::Cluster* cluster,

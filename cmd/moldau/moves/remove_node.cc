@@ -10,7 +10,6 @@
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/moves/move_output.h"
 #include "cmd/moldau/moves/move_rounds.h"
-#include "rt/sleep.h"
 #include "wire/admin_tags.h"
 #include "wire/remove_raft_voter_request.h"
 #include "wire/remove_raft_voter_response.h"
@@ -21,8 +20,6 @@ namespace moldau::cmd {
 namespace {
 
 constexpr auto kRemovalPollInterval = std::chrono::milliseconds(200);
-// A running broker of Moldau 0.1.0 registers again at its next heartbeat.
-constexpr auto kRegistersAgainWithin = std::chrono::seconds(3);
 
 struct LeavingNode {
   base::BrokerId id;
@@ -119,18 +116,13 @@ bool holds_replica(const survey::ClusterFacts& facts, base::BrokerId node) {
 }
 
 rt::Task<client::ClientResult<survey::ClusterFacts>> confirm_removal(client::Cluster* cluster,
-                                                                     LeavingNode node,
-                                                                     rt::StopToken interrupted) {
-  if (node.running &&
-      !co_await rt::sleep_for(cluster->loop(), kRegistersAgainWithin, interrupted)) {
-    co_return std::unexpected(client::Cluster::stopped());
-  }
+                                                                     LeavingNode node) {
   const base::Instant deadline = cluster->loop().now() + cluster->options().patience;
   do {
     auto facts = CO_TRY(co_await survey::cluster_facts(*cluster, false));
     if (std::ranges::count(facts.brokers, node.id, &survey::BrokerFacts::id) > 0) continue;
     if (!holds_replica(facts, node.id)) co_return facts;
-    // Under a controller that does not know wire::kUnregisterIfEmptyTag.
+    // Kafka's controller does not know wire::kUnregisterIfEmptyTag.
     co_return cannot_remove(node.id,
                             "it got a new replica just before it was unregistered; keep its disk, "
                             "and run the command again");
@@ -173,7 +165,7 @@ rt::Task<client::ClientResult<void>> run_removal(client::Cluster* cluster,
   }
   CO_TRY(co_await move_in_rounds(cluster, request, std::move(planned), interrupted));
   CO_TRY(co_await take_out(cluster, node, balancing));
-  const auto after = CO_TRY(co_await confirm_removal(cluster, node, interrupted));
+  const auto after = CO_TRY(co_await confirm_removal(cluster, node));
   (*document)["done"] = true;
   const survey::NodeLoss loss = co_await survey::read_node_loss(cluster, &after);
   add_node_loss(loss, *document);

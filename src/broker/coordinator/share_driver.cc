@@ -9,7 +9,7 @@
 namespace moldau::broker {
 namespace {
 
-// Loaded state names no user, nor do the calls of Kafka and of older releases. As one owner, they
+// Loaded state names no user, nor do the calls of Kafka. As one owner, they
 // leave room for the users who are known.
 base::PoolOwner share_payer(base::PoolOwner owner) {
   constexpr base::PoolOwner kUnknownUsers{1};

@@ -37,7 +37,7 @@ class ClockKeeper {
   // heard from this node yet.
   void controller_changed();
   // Waits until the active controller has said which time this node must use for timestamps. A
-  // controller of an older release may never do so, so the wait ends after kClockVerdictPatience.
+  // controller of Kafka never does, so the wait ends after kClockVerdictPatience.
   rt::Task<> wait_for_stamp_time(rt::StopToken token);
 
   [[nodiscard]] std::string trouble() const { return standing_.trouble(loop().read_clocks()); }

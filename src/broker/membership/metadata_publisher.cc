@@ -210,7 +210,7 @@ std::shared_ptr<const config::TopicConfig> MetadataPublisher::topic_config(
     LOG_WARN(loop_->log(), "metadata",
              "the cleanup.policy or retention that topic {topic} has or inherits would delete "
              "records that the cluster needs, and has no effect on this broker; change it with "
-             "`moldau config set topic`, since Kafka and older releases would apply it",
+             "`moldau config set topic`, since Kafka would apply it",
              topic.name);
   }
   auto config = std::make_shared<const config::TopicConfig>(config::protect(std::move(resolved)));

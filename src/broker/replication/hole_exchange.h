@@ -1,7 +1,7 @@
 // The request by which a replica asks another one, leader or follower, for the records of a hole: a
 // range of offsets that its log has lost through damage (storage/holes.h). This header also has the
 // response, and the rules for which of its batches may be used. Both messages travel in a tagged
-// field of a Fetch without partitions, which Kafka and older releases ignore. Pure; any loop.
+// field of a Fetch without partitions, which Kafka ignores. Pure; any loop.
 #pragma once
 
 #include <cstdint>
@@ -27,7 +27,7 @@ struct HoleRequest {
 struct HoleResponse {
   // False if the replica cannot read its log now. The other fields are then meaningless.
   bool ready = false;
-  // True if the responder's log knows of no lost record. Older releases never set it.
+  // True if the responder's log knows of no lost record.
   bool whole = false;
   // True if the responder is the leader, and has not lost records since its election.
   bool leads = false;

@@ -28,7 +28,7 @@ struct FillOutcome {
   enum class Kind : std::uint8_t {
     kAsked,        // The other replica has responded.
     kNoResponse,   // The other replica is down, or not ready.
-    kUnsupported,  // Its broker runs Kafka or an older release.
+    kUnsupported,  // Its broker runs Kafka.
     kFailed,       // This log cannot take the records at present.
   };
   Kind kind = Kind::kAsked;

@@ -46,7 +46,7 @@ struct PlacementBroker {
   // report lacks one of them.
   bool disks_current = true;
   // True if the broker puts no new replica into a directory that is near the limit, as long as it
-  // has another. Brokers do that while balancing is on, from release 0.20.0 on.
+  // has another. Brokers do that while balancing is on.
   bool avoids_full_disks = false;
 };
 

@@ -1,5 +1,5 @@
 // Divides a decision (the records of one controller operation) that is too large for one batch. The
-// controller may fail after any batch, and its successor, which may be an older release or Apache
+// controller may fail after any batch, and its successor, which may be Apache
 // Kafka, knows nothing of the rest. So each batch has to leave a state from which the ordinary
 // rules can continue:
 //

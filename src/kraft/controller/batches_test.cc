@@ -1,5 +1,5 @@
-// Each kind of large decision is cut after each of its batches. The successor acts as 0.4.0 and
-// Apache Kafka do: it aborts an open transaction, and looks for nothing else.
+// Each kind of large decision is cut after each of its batches. The successor acts as Apache
+// Kafka does: it aborts an open transaction, and looks for nothing else.
 #include "controller/batches.h"
 
 #include <functional>

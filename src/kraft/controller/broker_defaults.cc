@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "config/rack_settings.h"
-#include "metadata/moldau_version.h"
+#include "metadata/node_kind.h"
 #include "metadata/rack_rules.h"
 
 namespace moldau::controller {
@@ -41,14 +41,9 @@ std::int32_t announced_default(const Settings& settings, const metadata::Image& 
 bool new_cluster_serves_rack_rules(const metadata::Image& image,
                                    const wire::BrokerRegistrationRequest& request) {
   for (const auto& [id, controller] : image.controllers()) {
-    const auto range = controller.features.find(metadata::kMoldauVersionFeature);
-    if (range == controller.features.end() || range->second.max < metadata::kRackRulesLevel)
-      return false;
+    if (metadata::runs_kafka(controller.features)) return false;
   }
-  return image.elr_enabled() && std::ranges::any_of(request.features, [](const auto& feature) {
-           return feature.name == metadata::kMoldauVersionFeature &&
-                  feature.max_supported_version >= metadata::kRackRulesLevel;
-         });
+  return image.elr_enabled() && !metadata::runs_kafka(metadata::features_of(request));
 }
 
 }  // namespace

@@ -106,6 +106,8 @@ std::expected<void, ReplayError> Controller::replay(std::span<const metadata::Re
   for (const metadata::Record& record : records) {
     if (const auto* no_op = std::get_if<wire::NoOpRecord>(&record.record)) {
       disk_progress_.replay(*no_op, state_->image);
+    } else if (!std::holds_alternative<wire::PartitionChangeRecord>(record.record)) {
+      level_checked_ = false;
     }
   }
   // Who changes that setting has partitions offline, and should not wait for the next look.
@@ -157,6 +159,7 @@ Upkeep Controller::activate(const Context& context, std::span<const metadata::Re
                     ? context.now + as_duration(settings_.idle_interval_max)
                     : base::kNever;
   tokens_redated_ = false;
+  level_checked_ = false;
   next_token_sweep_ = settings_.tokens.secret.empty()
                           ? base::kNever
                           : context.now + as_duration(settings_.tokens.sweep_interval);
@@ -173,6 +176,7 @@ void Controller::deactivate() {
 void Controller::set_voters(std::vector<base::BrokerId> voters, std::int16_t kraft_version) {
   settings_.voters = std::move(voters);
   settings_.kraft_version = kraft_version;
+  level_checked_ = false;
 }
 
 // --- decisions ---
@@ -335,9 +339,9 @@ Decision<wire::AllocateProducerIdsResponse> Controller::decide(
   return allocate_producer_ids(view(), context, request);
 }
 Decision<wire::UpdateFeaturesResponse> Controller::decide(
-    const Context& context, const wire::UpdateFeaturesRequest& request) const {
+    const Context&, const wire::UpdateFeaturesRequest& request) const {
   ASSERT(active_);
-  return with_debt_notes(view(), context, update_features(view(), request));
+  return update_features(view(), request);
 }
 
 // --- soft state ---
@@ -345,6 +349,7 @@ Decision<wire::UpdateFeaturesResponse> Controller::decide(
 void Controller::heard(const wire::BrokerHeartbeatRequest& request, base::Instant now) {
   const auto* broker = state_->image.broker(request.broker_id);
   if (!active_ || broker == nullptr || broker->epoch != request.broker_epoch) return;
+  if (metadata::runs_old_release(broker->features)) return;
   // After a restore of the controllers a broker may have more than this log. It has to give that
   // up, and each later crash would then pass for a restore.
   if (const auto report = wire::disk_report_in(request.unknown_tags);
@@ -393,6 +398,7 @@ Upkeep Controller::tick(const Context& context) {
     sessions_.forget(id);
     return upkeep;
   }
+  if (Upkeep level = tend_level(); !level.note.empty()) return level;
   const auto& timing = settings_.controller;
   if (context.now >= next_rebalance_) {
     upkeep.records = rebalance_leaders(view(), kElectionsInTickMax);
@@ -427,6 +433,14 @@ Upkeep Controller::tick(const Context& context) {
     upkeep.records.push_back({.record = std::move(no_op), .version = 0});
   }
   return upkeep;
+}
+
+Upkeep Controller::tend_level() {
+  if (level_checked_) return {};
+  Upkeep upkeep = raise_stored_level(view());
+  level_checked_ = upkeep.records.empty();
+  const bool is_news = std::exchange(level_note_, upkeep.note) != upkeep.note;
+  return is_news || !upkeep.records.empty() ? upkeep : Upkeep();
 }
 
 Upkeep Controller::tend_tokens(const Context& context) {

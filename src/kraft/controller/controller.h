@@ -311,15 +311,16 @@ class Controller {
   void died(base::BrokerId broker, base::BrokerEpoch epoch);
   // This node has not run for a while, so heartbeats may lie unread: they get time to be heard.
   void stalled(base::Instant now);
-  // Upkeep that is due: fences one broker whose session is over, elects leaders for partitions
-  // without one, moves leadership back to preferred replicas, writes a NoOp record each idle
-  // interval. Call again at once while it returns records.
+  // Upkeep that is due: fences one broker whose session is over, raises a stored moldau.version,
+  // elects leaders for partitions without one, moves leadership back to preferred replicas, writes
+  // a NoOp record each idle interval. Call again at once while it returns records.
   [[nodiscard]] Upkeep tick(const Context& context);
   // When tick() has something to do.
   [[nodiscard]] base::Instant wake_at() const;
 
  private:
   [[nodiscard]] Upkeep tend_tokens(const Context& context);
+  [[nodiscard]] Upkeep tend_level();
   struct InFlight {
     base::Offset end;                     // of the batch
     std::shared_ptr<const State> before;  // state without it
@@ -342,6 +343,8 @@ class Controller {
   base::Instant next_no_op_ = base::kNever;
   base::Instant next_token_sweep_ = base::kNever;
   bool tokens_redated_ = false;  // since the time was agreed
+  bool level_checked_ = false;   // since the last change that could allow a raise
+  std::string level_note_;       // the last one that was logged
   mutable TokenDigests token_digests_;
 };
 

@@ -4,7 +4,6 @@
 // any thread.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <span>
 #include <vector>
@@ -32,11 +31,6 @@ class LinkPolicy {
   [[nodiscard]] virtual Notes notes_for(const metadata::Image& /*image*/,
                                         const config::Layers& /*layers*/,
                                         std::span<const metadata::Record> /*records*/) const {
-    return {};
-  }
-  // Returns records that remove the settings which need a moldau.version above `level`.
-  [[nodiscard]] virtual Notes removals_for_level(const metadata::Image& /*image*/,
-                                                 std::int16_t /*level*/) const {
     return {};
   }
   // Adds link settings to those of a new fork, a topic that starts with the records of `source`.

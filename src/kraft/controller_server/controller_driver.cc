@@ -18,6 +18,7 @@ static_assert(controller::kRecordsInCreationMax <= raft::kAtomicRecordsMax);
 constexpr base::Duration kStall = std::chrono::milliseconds(250);
 // What the quorum refuses stays due, so without a pause it would be tried in a tight loop.
 constexpr base::Duration kRefusedUpkeepPause = std::chrono::milliseconds(100);
+constexpr std::size_t kLoggedOldNodesMax = 1000;
 
 }  // namespace
 
@@ -289,6 +290,30 @@ std::optional<wire::BrokerHeartbeatResponse> ControllerDriver::keep_session(
   auto response = core_.plain_response(request);
   if (response) add_session_tags(*response);
   return response;
+}
+
+void ControllerDriver::log_old_release(base::BrokerId node) {
+  if (!core_.active() || logged_old_nodes_.size() >= kLoggedOldNodesMax) return;
+  if (!logged_old_nodes_.insert(node).second) return;
+  LOG_WARN(loop_->log(), "controller", "{}",
+           metadata::old_release_error("node " + std::to_string(node.value())));
+}
+
+void ControllerDriver::check_release(const wire::BrokerHeartbeatRequest& request) {
+  const metadata::BrokerRegistration* sender = image().broker(request.broker_id);
+  if (!core_.active() || sender == nullptr || sender->epoch != request.broker_epoch ||
+      !metadata::runs_old_release(sender->features)) {
+    return;
+  }
+  // Refusing the brokers would take the cluster down, while this node can still go back. A single
+  // broker that was left behind must not stop the controllers, however.
+  bool left_behind = sender->fenced;
+  for (const auto& [id, broker] : image().brokers()) {
+    left_behind |= id != node_id_ && !metadata::runs_old_release(broker.features) &&
+                   !metadata::runs_kafka(broker.features);
+  }
+  if (left_behind) return log_old_release(sender->id);
+  fail(metadata::old_release_error("node " + std::to_string(sender->id.value())));
 }
 
 void ControllerDriver::add_session_tags(wire::BrokerHeartbeatResponse& response) const {

@@ -14,6 +14,7 @@
 #include <expected>
 #include <functional>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <type_traits>
@@ -30,6 +31,7 @@
 #include "controller_server/receipts.h"
 #include "controller_server/request_deadline.h"
 #include "metadata/delta.h"
+#include "metadata/node_kind.h"
 #include "metadata/record.h"
 #include "quorum/raft_driver.h"
 #include "rt/scope.h"
@@ -150,6 +152,10 @@ class ControllerDriver final : public RaftListener {
   std::optional<wire::BrokerHeartbeatResponse> keep_session(
       const wire::BrokerHeartbeatRequest& request);
   void add_session_tags(wire::BrokerHeartbeatResponse& response) const;
+  // An old release does not show why it is refused, so the controller logs that, once a node.
+  void log_old_release(base::BrokerId node);
+  // Fails if the heartbeat shows that this node was upgraded in a cluster that runs an old release.
+  void check_release(const wire::BrokerHeartbeatRequest& request);
   void fail(std::string why);
 
   rt::Loop* loop_;
@@ -171,6 +177,7 @@ class ControllerDriver final : public RaftListener {
   base::LeaderEpoch epoch_{-1};   // while leading
   base::Offset replayed_to_{-1};  // last offset the core has seen, its own appends included
   std::optional<std::string> failed_;
+  std::set<base::BrokerId> logged_old_nodes_;
   rt::Signal pause_{*loop_};  // of the upkeep task
   // While a large decision is under way: the broker that it is about, or kNoBroker.
   std::optional<base::BrokerId> large_for_;
@@ -257,7 +264,14 @@ rt::Task<Response> ControllerDriver::serve(Request request, security::MutationQu
                                            AdminChanges* changes, RequestRoute route,
                                            LastCheck<Request> check) {
   if constexpr (std::is_same_v<Request, wire::BrokerHeartbeatRequest>) {
+    check_release(request);
     if (auto response = keep_session(request)) co_return std::move(*response);
+  } else if constexpr (std::is_same_v<Request, wire::BrokerRegistrationRequest>) {
+    if (metadata::runs_old_release(metadata::features_of(request)))
+      log_old_release(request.broker_id);
+  } else if constexpr (std::is_same_v<Request, wire::ControllerRegistrationRequest>) {
+    if (metadata::runs_old_release(metadata::features_of(request)))
+      log_old_release(request.controller_id);
   }
   const base::Instant deadline = deadline_of(request, loop_->now());
   const bool room_left = co_await room(deadline);

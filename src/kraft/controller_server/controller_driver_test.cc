@@ -244,6 +244,57 @@ class ControllerDriverTest : public ::testing::Test {
   std::vector<ErrorCode> answers_;
 };
 
+// The metadata has an unfenced broker 100 of release 0.20.0.
+class BesideAnOldBroker : public ControllerDriverTest {
+ protected:
+  BesideAnOldBroker() {
+    std::vector<metadata::Record> records = controller::bootstrap_records({});
+    records.push_back({.record =
+                           wire::RegisterBrokerRecord{
+                               .broker_id = base::BrokerId(100),
+                               .broker_epoch = base::BrokerEpoch(0),
+                               .features = {{.name = "moldau.version", .max_supported_version = 8}},
+                               .fenced = false},
+                       .version = 4});
+    raft::CommittedBatch batch;
+    for (const metadata::Record& record : records) {
+      batch.records.push_back(metadata::encode_record(record).value());
+    }
+    const auto stored = raft_.append(base::LeaderEpoch(0), batch.records).value();
+    batch.base_offset = stored.base_offset;
+    batch.last_offset = stored.last_offset;
+    raft_.commits = true;
+    run(commit_on_loop(std::move(batch)));
+    lead(driver_);
+  }
+
+  rt::Task<> commit_on_loop(raft::CommittedBatch batch) {
+    driver_.handle_commit(batch);
+    co_return;
+  }
+  void hear_old_broker() {
+    world_.run_for(1ms);
+    run(beat_on_loop(100));
+    world_.run_for(1ms);
+  }
+};
+
+TEST_F(BesideAnOldBroker, TheFirstUpgradedNodeStopsOnceItHearsThatBroker) {
+  ask(kSelf.value(), 1);
+  world_.run_for(1s);
+  EXPECT_EQ(driver_.failed(), std::nullopt) << "a registration alone may be stale";
+  hear_old_broker();
+  EXPECT_TRUE(driver_.failed().value_or("").contains("node 100 runs a release before 0.21.0"));
+  EXPECT_FALSE(fenced(100));
+}
+
+TEST_F(BesideAnOldBroker, AnUpgradedClusterRefusesThatBrokerAndGoesOn) {
+  ask(101, 1);
+  hear_old_broker();
+  EXPECT_EQ(driver_.failed(), std::nullopt);
+  EXPECT_EQ(answers_, (std::vector{ErrorCode::kNone, ErrorCode::kUnsupportedVersion}));
+}
+
 // Regression: with 1,024 batches in flight a lost lead was an endless loop on loop 0.
 TEST_F(ControllerDriverTest, ALeadThatIsLostWithAFullWindowRefusesWhoWaits) {
   lead(driver_);

@@ -2,6 +2,7 @@
 
 #include "metadata/metadata_version.h"
 #include "metadata/moldau_version.h"
+#include "metadata/node_kind.h"
 #include "quorum/record_of_type.h"
 
 namespace moldau::broker {
@@ -17,6 +18,14 @@ void FeatureLevels::replay(std::span<const base::SharedBytes> records, base::Off
       levels_[record->name] = record->feature_level;
     }
   }
+}
+
+bool is_of_old_release(const wire::ApiVersionsResponse& versions) {
+  metadata::Features features;
+  for (const auto& feature : versions.supported_features) {
+    features[feature.name] = {.min = feature.min_version, .max = feature.max_version};
+  }
+  return metadata::runs_old_release(features);
 }
 
 std::optional<std::string> unserved_levels_problem(const LevelsByFeature& levels) {

@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "quorum/raft_listener.h"
+#include "wire/api_versions_response.h"
 
 namespace moldau::broker {
 
@@ -21,6 +22,9 @@ using LevelsByFeature = std::map<std::string, std::int16_t, std::less<>>;
 // Returns an error message that names every level which this release does not support, and the
 // remedy. Returns nullopt if it supports all of them.
 [[nodiscard]] std::optional<std::string> unserved_levels_problem(const LevelsByFeature& levels);
+
+// Returns whether the node that sent this response runs a release that is too old for this one.
+[[nodiscard]] bool is_of_old_release(const wire::ApiVersionsResponse& versions);
 
 class FeatureLevels final : public RaftListener {
  public:

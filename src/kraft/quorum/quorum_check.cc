@@ -108,6 +108,7 @@ rt::Task<> QuorumCheck::ask(PeerReport* report, rt::StopToken token) {
     report->cluster_id = cluster->cluster_id;
     report->knows_leader = cluster->controller_id != base::kNoBroker;
     const wire::ApiVersionsResponse& versions = (*channel)->api_versions();
+    report->runs_old_release = is_of_old_release(versions);
     report->levels_offset = base::Offset(versions.finalized_features_epoch);
     for (const auto& feature : versions.finalized_features) {
       if (feature.max_version_level > 0) report->levels[feature.name] = feature.max_version_level;

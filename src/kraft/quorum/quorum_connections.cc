@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "metadata/metadata_version.h"
+#include "metadata/node_kind.h"
+#include "quorum/feature_levels.h"
 #include "raft/wire_messages.h"
 #include "raft/wire_voters.h"
 #include "rt/sleep.h"
@@ -181,6 +183,12 @@ rt::Task<client::ClientResult<QuorumConnections::Connection>> QuorumConnections:
     co_await idle.channel->close_and_join();
   }
   auto channel = CO_TRY(co_await dialer_.connect(peer, token));
+  // This node neither follows an old release nor counts on its vote. QuorumCheck reports it.
+  if (is_of_old_release(channel->api_versions())) {
+    co_await channel->close_and_join();
+    co_return client::fail(client::ClientErrorKind::kUnsupported,
+                           metadata::old_release_error(peer.endpoint.to_string()));
+  }
   co_return Connection{.peer = std::move(peer), .channel = std::move(channel)};
 }
 

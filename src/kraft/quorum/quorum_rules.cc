@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string_view>
 
+#include "metadata/node_kind.h"
+
 namespace moldau::broker {
 namespace {
 
@@ -31,7 +33,7 @@ bool counts_other_voters(const LocalQuorumState& own, const PeerReport& peer) {
 }
 
 bool differs(const LocalQuorumState& own, const PeerReport& peer) {
-  return of_other_cluster(own, peer) || counts_other_voters(own, peer);
+  return peer.runs_old_release || of_other_cluster(own, peer) || counts_other_voters(own, peer);
 }
 
 // The addresses in the log may belong to others by now, while a bootstrap server leads to the
@@ -48,6 +50,7 @@ std::string difference_text(const LocalQuorumState& own, const PeerReport& peer)
     return peer.node.to_string() + " belongs to cluster " + peer.cluster_id + ", and " +
            own.directory + " to cluster " + own.cluster_id;
   }
+  if (peer.runs_old_release) return metadata::old_release_error(peer.node.to_string());
   return peer.node.to_string() + " has the voters " +
          ids_text(peer.configured.value_or(NodeIds{})) +
          " in controller.quorum.voters, and this node has " + ids_text(own.configured);
@@ -123,6 +126,9 @@ std::optional<std::string> own_quorum_problem(const LocalQuorumState& own) {
 
 std::optional<std::string> peers_problem(const LocalQuorumState& own,
                                          std::span<const PeerReport> peers) {
+  for (const PeerReport& peer : peers) {
+    if (peer.runs_old_release && !of_other_cluster(own, peer)) return difference_text(own, peer);
+  }
   if (auto problem = peer_levels_problem(own, peers)) return problem;
   const PeerReport* stranger = nullptr;
   const PeerReport* led_friend = nullptr;

@@ -40,6 +40,7 @@ struct PeerReport {
   std::string silence;
   std::string cluster_id;
   bool knows_leader = false;
+  bool runs_old_release = false;
   // The ids in the peer's controller.quorum.voters; nullopt if it was not asked for them.
   std::optional<NodeIds> configured;
   // The address at which the peer lists a controller with this node's id, if it lists one.
@@ -54,7 +55,8 @@ struct PeerReport {
 // Returns why the peers' reports forbid this node to run, or nullopt. One misconfigured peer does
 // not keep the others from starting: a node fails when too few peers agree with it to form a
 // majority, or when its log is empty and only the peers that disagree have a leader. A voter with
-// an empty log also fails when the others have feature levels that it does not support.
+// an empty log also fails when the others have feature levels that it does not support. Any
+// node fails when a peer of its cluster runs an old release.
 [[nodiscard]] std::optional<std::string> peers_problem(const LocalQuorumState& own,
                                                        std::span<const PeerReport> peers);
 

@@ -84,6 +84,33 @@ TEST(QuorumRules, FixedVotersGetNoFurtherIdsOnceThereIsData) {
   EXPECT_TRUE(refused(standalone, {}));
 }
 
+TEST(QuorumRules, ARunningOldReleaseOfThisClusterStopsTheStart) {
+  const LocalQuorumState own = first_of({1, 2, 3}, true);
+  std::vector<PeerReport> peers{peer_of("ours", true), {.silence = "nothing listens there"}};
+  EXPECT_FALSE(gives_up(own, peers));
+  peers[1] = peer_of("theirs");
+  peers[1].runs_old_release = true;
+  EXPECT_FALSE(gives_up(own, peers));
+  peers[1].cluster_id = "ours";
+  EXPECT_TRUE(peers_problem(own, peers).value_or("").contains("runs a release before 0.21.0"));
+  EXPECT_TRUE(waiting_text(own, peers).contains("runs a release before 0.21.0"));
+}
+
+TEST(QuorumRules, OnlyMoldauBeforeLevel9IsAnOldRelease) {
+  const auto is_old = [](std::int16_t metadata_version, const char* feature, std::int16_t level) {
+    wire::ApiVersionsResponse versions;
+    versions.supported_features = {{.name = "metadata.version", .max_version = metadata_version},
+                                   {.name = feature, .max_version = level}};
+    return is_of_old_release(versions);
+  };
+  EXPECT_TRUE(is_old(33, "moldau.version", 8));
+  EXPECT_TRUE(is_old(30, "kraft.version", 1)) << "0.1.0";
+  EXPECT_FALSE(is_old(33, "moldau.version", 9));
+  EXPECT_FALSE(is_old(30, "share.version", 1)) << "Kafka 4.3";
+  EXPECT_FALSE(is_old(25, "kraft.version", 1)) << "Kafka 4.0";
+  EXPECT_FALSE(is_of_old_release({}));
+}
+
 TEST(QuorumRules, AnEmptyVoterJudgesTheNewestLevelsOfItsPeers) {
   std::vector peers{peer_of("ours"), peer_of("ours")};
   peers[0].levels = {{"share.version", 3}};

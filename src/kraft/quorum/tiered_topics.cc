@@ -19,7 +19,7 @@ void TieredTopics::replay(std::span<const base::SharedBytes> records) {
       if (const auto gone = names_.extract(removal->topic_id)) tiered_.erase(gone.mapped());
     } else if (const auto level = record_of_type<wire::FeatureLevelRecord>(value)) {
       if (level->name != metadata::kMoldauVersionFeature) continue;
-      own_tier_ = level->feature_level >= metadata::kTiersLevel;
+      own_tier_ = level->feature_level >= metadata::kOwnTierFromLevel;
     } else if (const auto config = record_of_type<wire::ConfigRecord>(value);
                config && config->name == metadata::kRemoteStorageKey &&
                config->resource_type == std::to_underlying(metadata::ResourceType::kTopic)) {

@@ -25,8 +25,7 @@ struct EpochSpan {
 
 // The spans are sorted by epoch, and each epoch has at most one.
 using EpochHistory = std::vector<EpochSpan>;
-// A history with more spans drops its oldest, because release 0.2.0 reads the file moldau.committed
-// only up to a size of 4 KiB.
+// A history with more spans drops its oldest, so that the file moldau.committed stays within 4 KiB.
 inline constexpr std::size_t kEpochSpansMax = 128;
 inline constexpr std::size_t kEpochSpanBytes = 28;
 

@@ -45,7 +45,7 @@ struct LogIdentity {
   EpochHistory history;
   // The leader epochs of the rest of the log. It is sent only in a vote request.
   EpochHistory uncommitted;
-  // What the sender knows of each voter's progress (witness.h). Releases up to 0.6.2 send none.
+  // What the sender knows of each voter's progress (witness.h).
   std::optional<ProgressReport> testimony;
   std::optional<AnnouncedAddress> address;  // where a voter of a dynamic quorum listens now
   friend bool operator==(const LogIdentity&, const LogIdentity&) = default;

@@ -134,7 +134,7 @@ struct VoterChangeRequest {
   VoterNode voter;
   base::LeaderEpoch epoch{-1};  // of kUpdate: the one in which the voter follows
   bool validate_only = false;
-  bool needs_lineage = false;  // of kAdd: refuses Apache Kafka and Moldau 0.1.0, which send none
+  bool needs_lineage = false;  // of kAdd: refuses Apache Kafka, which sends none
   bool ack_when_committed = true;
   base::Duration timeout = std::chrono::seconds(20);  // for the commit
 };

@@ -36,7 +36,7 @@ struct OwnTopic {
 
 // Adds to `values`, the settings of a new internal topic, the cleanup.policy and retention that its
 // records need, unless they are set already. The topic must not inherit these from the brokers,
-// because brokers of Apache Kafka and of older releases do not apply within_bounds().
+// because brokers of Apache Kafka do not apply within_bounds().
 void add_needed_settings(OwnRecords records, Values& values);
 
 // Returns an error if changing the topic's settings from `before` to `next` could delete records

@@ -29,9 +29,9 @@ inline constexpr std::array kRackKeys{kMinRacksKey, kMinRegionsKey, kLeaderRacks
 inline constexpr std::string_view kOnlyForAllBrokers =
     "it counts only where it is stored for a topic or for all brokers (moldau config set broker "
     "all)";
-// The message that explains why a minimum above 1 has no effect below moldau.version 8.
+// The message that explains why a minimum above 1 that was stored unchecked has no effect.
 inline constexpr std::string_view kNeedsRackRulesLevel =
-    "it counts only at moldau.version 8; once every node runs 0.15.0 or later, run moldau cluster "
-    "features upgrade moldau.version=8";
+    "it was stored unchecked, and counts only at moldau.version 9; once every node runs Moldau, "
+    "run moldau cluster features upgrade moldau.version=9";
 
 }  // namespace moldau::config

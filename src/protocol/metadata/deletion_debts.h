@@ -1,6 +1,6 @@
 // The metadata keeps notes of deletions that a broker's disk or the object store may not have
-// carried out yet. The notes are ConfigRecords of two resource types, which older releases keep and
-// ignore; their names and texts are frozen. The functions are pure, and run on any loop.
+// carried out yet. The notes are ConfigRecords of two resource types. Their names and texts are
+// frozen. The functions are pure, and run on any loop.
 #pragma once
 
 #include <cstddef>

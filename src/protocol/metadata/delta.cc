@@ -417,7 +417,7 @@ Applied Delta::apply_one(const wire::ConfigRecord& record) {
 
 template <>
 Applied Delta::apply_one(const wire::FeatureLevelRecord& record) {
-  // kraft.version lives in control records; such a record is a mistake of an old release.
+  // kraft.version lives in control records; such a record is a mistake of an old Kafka.
   if (record.name == kKraftVersionFeature) return {};
   if (record.name == kMetadataVersionFeature) {
     const auto version = MetadataVersion::from_level(record.feature_level);

@@ -8,7 +8,6 @@
 #include "config/era.h"
 #include "config/link_settings.h"
 #include "metadata/image.h"
-#include "metadata/moldau_version.h"
 
 namespace moldau::metadata {
 
@@ -32,23 +31,6 @@ inline constexpr std::string_view kHeldDoubt = "held";
   const std::string_view text = config::text_at(image.configs(kEraResource, ""), kDoubtKey);
   if (text.empty()) return kNoDoubt;
   return text == kOpenDoubt ? kOpenDoubt : kHeldDoubt;
-}
-
-[[nodiscard]] inline bool has_eras_level(const Image& image) {
-  return image.feature_level(kMoldauVersionFeature) >= kErasLevel;
-}
-
-// Returns whether the cluster may regularly update its era in the metadata and the object store
-// (the "steps" of config/era.h). While moldau.version is kTiersLevel, that needs all brokers on
-// release 0.8.0 or later: an older broker keeps the era, but would write a backup after each
-// update.
-[[nodiscard]] inline bool takes_era_steps(const Image& image) {
-  if (image.feature_level(kMoldauVersionFeature) != kTiersLevel) return has_eras_level(image);
-  for (const auto& [id, broker] : image.brokers()) {
-    const auto range = broker.features.find(kMoldauVersionFeature);
-    if (range == broker.features.end() || range->second.max < kErasLevel) return false;
-  }
-  return true;
 }
 
 [[nodiscard]] inline std::optional<config::Era> era_of(const Image& image) {

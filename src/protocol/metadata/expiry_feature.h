@@ -1,7 +1,6 @@
 // By this feature a node announces that it coordinates expiry with other nodes: it reports its
 // clock to the active controller, and as a leader it notifies its followers of each compaction.
-// Nodes of Kafka and of release 0.6.2 do neither, so no node waits for them. It may be used on any
-// loop.
+// Nodes of Kafka do neither, so no node waits for them. It may be used on any loop.
 #pragma once
 
 #include <string_view>

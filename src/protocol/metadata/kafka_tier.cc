@@ -38,11 +38,11 @@ std::string tiered_topic_error(std::string_view topic) {
 }
 
 bool has_own_tier(const Image& image) {
-  return image.feature_level(kMoldauVersionFeature) >= kTiersLevel;
+  return image.feature_level(kMoldauVersionFeature) >= kOwnTierFromLevel;
 }
 
 bool may_have_store(const Image& image) {
-  if (image.feature_level(kMoldauVersionFeature) < kRackRulesLevel) return has_own_tier(image);
+  if (!has_own_tier(image)) return false;
   return !config::text_at(image.configs(ResourceType::kBroker, ""), config::kTierIdKey).empty() ||
          !image.configs(kEraResource, "").empty();
 }

@@ -1,10 +1,10 @@
 // Detects topics in Apache Kafka's tiered storage. Moldau would serve only their local records and
 // would raise their log start offset, after which Kafka deletes the remote segments. So a broker
-// that has a replica of such a topic refuses to run. Tiered topics count as Kafka's while
-// moldau.version is below 5, and the controller does not raise it to 5 while there is one. The
-// functions are pure, and run on any loop.
+// that has a replica of such a topic refuses to run. The controller does not raise moldau.version
+// while there is one. The functions are pure, and run on any loop.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,13 +16,15 @@
 namespace moldau::metadata {
 
 inline constexpr std::string_view kRemoteStorageKey = "remote.storage.enable";
+// Tiered topics that are stored at a lower moldau.version are Kafka's.
+inline constexpr std::int16_t kOwnTierFromLevel = 5;
 
 [[nodiscard]] bool enables_tier(std::string_view value);
 [[nodiscard]] std::string tiered_topic_error(std::string_view topic);
 
 [[nodiscard]] bool has_own_tier(const Image& image);
 // Returns whether the cluster may have written to an object store. moldau.version alone does not
-// show that, because a rack minimum raises it without a store.
+// show that, because other features raise it too.
 [[nodiscard]] bool may_have_store(const Image& image);
 // These return the name of any tiered topic, and of one with a replica on `broker`, or nullopt.
 // Both Kafka's and Moldau's tiered storage count.

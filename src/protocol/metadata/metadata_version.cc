@@ -33,7 +33,7 @@ constexpr SupportedFeature kSupported[] = {
     {kGroupFeature, {0, 1}},
     {kKraftVersionFeature, {0, 1}},
     {kMetadataVersionFeature, {kKnownMetadataVersionMin, kKnownMetadataVersionMax}},
-    {kMoldauVersionFeature, {0, kHoldsAndWaitsLevel}},
+    {kMoldauVersionFeature, {0, kMoldauLevel}},
     {kShareFeature, {0, kShareDeadLettersLevel}},
     {kStreamsFeature, {0, kStreamsGroupsLevel}},
     {kTransactionFeature, {0, 2}},

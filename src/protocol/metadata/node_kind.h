@@ -1,9 +1,11 @@
-// Distinguishes Apache Kafka nodes from Moldau nodes by the features in their registrations. The
-// functions are pure, and run on any loop.
+// Tells from the features that a node supports whether it runs Apache Kafka, or a release of Moldau
+// that is too old for this cluster. The functions are pure, and run on any loop.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
+#include <string>
+#include <string_view>
 
 #include "metadata/image.h"
 #include "metadata/moldau_version.h"
@@ -14,17 +16,37 @@ namespace moldau::metadata {
 // to collect garbage.
 inline constexpr auto kKafkaSessionTimeout = std::chrono::seconds(9);
 
-// Returns whether a node runs Moldau 0.1.0. Like Kafka, that release lists no moldau.version. But
-// every Kafka that supports the same metadata.version also lists share.version, and 0.1.0 does not.
-[[nodiscard]] inline bool runs_first_release(const Features& features) {
+// A registration outlives its process, so this does not show that such a node still runs.
+[[nodiscard]] inline bool runs_old_release(const Features& features) {
+  const auto own = features.find(kMoldauVersionFeature);
+  if (own != features.end()) return own->second.max < kMoldauLevel;
+  // Release 0.1.0 lists no moldau.version. Unlike Kafka 4.3, which has the same metadata.version,
+  // it lists no share.version either.
   constexpr std::int16_t kItsMetadataVersion = 30;
   const auto version = features.find(kMetadataVersionFeature);
-  return !features.contains(kMoldauVersionFeature) && !features.contains(kShareFeature) &&
-         version != features.end() && version->second.max == kItsMetadataVersion;
+  return !features.contains(kShareFeature) && version != features.end() &&
+         version->second.max == kItsMetadataVersion;
 }
 
 [[nodiscard]] inline bool runs_kafka(const Features& features) {
-  return !features.contains(kMoldauVersionFeature) && !runs_first_release(features);
+  return !features.contains(kMoldauVersionFeature) && !runs_old_release(features);
+}
+
+[[nodiscard]] inline std::string old_release_error(std::string_view node) {
+  return std::string(node) +
+         " runs a release before 0.21.0, which cannot share a cluster with this release. Upgrade "
+         "every node to 0.21.0 first, or stop all nodes and start them on this release";
+}
+
+// `request` is the registration of a broker or of a controller.
+template <class Request>
+[[nodiscard]] Features features_of(const Request& request) {
+  Features features;
+  for (const auto& feature : request.features) {
+    features[feature.name] = {.min = feature.min_supported_version,
+                              .max = feature.max_supported_version};
+  }
+  return features;
 }
 
 }  // namespace moldau::metadata

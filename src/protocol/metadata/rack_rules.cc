@@ -21,7 +21,8 @@ RackOf racks_in(const Image& image) {
 }
 
 bool rack_rules_count(const Image& image) {
-  return image.feature_level(kMoldauVersionFeature) >= kRackRulesLevel;
+  constexpr std::int16_t kCheckedFromLevel = 8;
+  return image.feature_level(kMoldauVersionFeature) >= kCheckedFromLevel;
 }
 
 Minimum stored_minimum(const ConfigValues& of_topic, const ConfigValues& of_cluster) {
@@ -43,13 +44,27 @@ bool is_rack_rule(std::string_view key, std::string_view value) {
          stored_minimum({{std::string(key), std::string(value)}}, {}).has_rack_rule();
 }
 
+std::string_view rack_rule_holder(const ConfigResource& resource) {
+  if (resource.type == ResourceType::kTopic) return resource.name;
+  return resource.type == ResourceType::kBroker && resource.name.empty() ? "broker all" : "";
+}
+
+std::vector<std::string_view> holders_of_rack_rules(const Image& image) {
+  std::vector<std::string_view> names;
+  for (const auto& [resource, values] : image.configs()) {
+    const std::string_view name = rack_rule_holder(resource);
+    if (!name.empty() && stored_minimum(*values, {}).has_rack_rule()) names.push_back(name);
+  }
+  return names;
+}
+
 Minimum minimum_of(const Image& image, std::string_view topic, std::int32_t replicas) {
   if (!rack_rules_count(image)) return {.replicas = replicas};
   return minimum_with(image, image.configs(ResourceType::kTopic, topic), replicas);
 }
 
 Minimum minimum_with(const Image& image, const ConfigValues& of_topic, std::int32_t replicas) {
-  // A topic's own value brings the level with it. One for all brokers may be an older release's.
+  // A topic's own value brings the level with it. One for all brokers may be unchecked.
   Minimum minimum = rack_rules_count(image)
                         ? stored_minimum(of_topic, image.configs(ResourceType::kBroker, ""))
                         : stored_minimum(of_topic, {});

@@ -17,12 +17,18 @@ namespace moldau::metadata {
 // Returns a function that looks up a broker's rack in `image`. A fenced broker keeps its rack.
 [[nodiscard]] RackOf racks_in(const Image& image [[clang::lifetimebound]]);
 
-// Returns whether moldau.version is high enough for the stored minimums of racks and regions to
-// apply.
+// Returns whether the stored minimums of racks and regions apply. Apache Kafka and releases before
+// 0.15.0 store them unchecked, so they count only once moldau.version has been raised over them.
 [[nodiscard]] bool rack_rules_count(const Image& image);
 
 // Returns whether this setting requires more than one rack or region for a commit.
 [[nodiscard]] bool is_rack_rule(std::string_view key, std::string_view value);
+
+// Returns the name by which messages call a topic, or the settings for all brokers. It is empty for
+// other resources, whose minimum of racks never counts.
+[[nodiscard]] std::string_view rack_rule_holder(const ConfigResource& resource);
+// Returns rack_rule_holder() of each resource that stores a minimum of racks or regions above 1.
+[[nodiscard]] std::vector<std::string_view> holders_of_rack_rules(const Image& image);
 
 // Returns the racks and regions that these settings require, regardless of moldau.version. The
 // topic's value overrides the cluster's, and a value that does not parse is ignored.

@@ -116,7 +116,7 @@ class Describer {
     return entries;
   }
 
-  // An older controller stores a minimum of racks for all brokers, and raises no level.
+  // Apache Kafka's controller stores a minimum of racks for all brokers, and raises no level.
   [[nodiscard]] bool awaits_level(const config::Entry& entry) const {
     return entry.source == config::Source::kDynamicDefaultBroker && entry.value &&
            metadata::is_rack_rule(entry.name, *entry.value) && !metadata::rack_rules_count(*image_);

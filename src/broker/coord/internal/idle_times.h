@@ -1,7 +1,7 @@
 // Stores since when a group has had no members, and since when it has not subscribed to each topic
 // for which it still has offsets. The retention of those offsets counts from these times. They are
 // a tagged field in the __consumer_offsets record that has the group's epoch or generation. Kafka
-// and older releases ignore that field and drop it. Pure; one loop.
+// ignores that field and drops it. Pure; one loop.
 #pragma once
 
 #include <cstddef>

@@ -119,7 +119,7 @@ void follow_one(Shard& shard, Step& step, const OffsetsRemoved& removed,
   shard.upkeep.waiting = false;
   if (outcome.fate == Fate::kCommitted) return;
   shard.upkeep.resume_at = step.moment.now + kUpkeepPause;
-  // Kafka and older releases would serve these offsets, so they do not wait for the next check.
+  // Kafka would serve these offsets, so they do not wait for the next check.
   if (removed.sweep == Sweep::kDeletedTopics) shard.upkeep.ask_for(removed.sweep);
 }
 

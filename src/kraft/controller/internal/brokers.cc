@@ -8,6 +8,7 @@
 #include "controller/internal/holds_a_replica.h"
 #include "controller/internal/own_state.h"
 #include "controller/internal/rack_checks.h"
+#include "metadata/node_kind.h"
 #include "wire/admin_tags.h"
 #include "wire/membership_tags.h"
 
@@ -88,8 +89,7 @@ ErrorCode check_registration(const View& view, const Context& context,
   if (!may_return_in(view, request.broker_id, config::region_of_rack(request.rack))) {
     return ErrorCode::kPolicyViolation;
   }
-  if (!admits_sender(view, request)) return ErrorCode::kUnsupportedVersion;
-  return check_features(view, request);
+  return ErrorCode::kNone;
 }
 
 wire::RegisterBrokerRecord registration_record(const View& view,
@@ -286,13 +286,23 @@ Decision<wire::BrokerRegistrationResponse> register_broker(const View& view, con
                                                            const DiskProgress& disks,
                                                            const RegistrationRequest& request) {
   Decision<wire::BrokerRegistrationResponse> decision;
-  decision.response.error_code = check_registration(view, context, request);
-  if (decision.response.error_code != ErrorCode::kNone) return decision;
-  const std::string why = why_not_in_rack(view, request.broker_id, request.rack.value_or(""));
-  if (!why.empty()) {
-    decision.response.error_code = ErrorCode::kPolicyViolation;
+  const auto refuses = [&decision](ErrorCode code, const std::string& why) {
+    if (why.empty()) return false;
+    decision.response.error_code = code;
     decision.response.unknown_tags.push_back(
         {.tag = wire::kRefusalReasonTag, .bytes = base::SharedBytes::copy_of(why)});
+    return true;
+  };
+  const BrokerId id = request.broker_id;
+  decision.response.error_code = check_registration(view, context, request);
+  if (decision.response.error_code != ErrorCode::kNone ||
+      refuses(ErrorCode::kUnsupportedVersion,
+              why_not_admitted(view, id, metadata::features_of(request)))) {
+    return decision;
+  }
+  decision.response.error_code = check_features(view, request);
+  if (decision.response.error_code != ErrorCode::kNone ||
+      refuses(ErrorCode::kPolicyViolation, why_not_in_rack(view, id, request.rack.value_or("")))) {
     return decision;
   }
   const BrokerRegistration* existing = view.image().broker(request.broker_id);
@@ -334,6 +344,10 @@ Decision<wire::BrokerHeartbeatResponse> heartbeat(const View& view,
     return decision;
   }
   const BrokerRegistration& broker = *view.image().broker(request.broker_id);
+  if (metadata::runs_old_release(broker.features)) {
+    decision.response.error_code = ErrorCode::kUnsupportedVersion;
+    return decision;
+  }
   const bool caught_up = request.current_metadata_offset >= *registered;
   const Liveness now = now_of(broker);
   Liveness next = next_of(view, now, request, caught_up);

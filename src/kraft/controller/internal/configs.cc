@@ -154,7 +154,7 @@ ApiError check_values(const View& view, const Context& context, const ConfigReso
       return check_topic_configs(view.layers(), next, before);
     case ResourceType::kGroup: {
       const auto valid = config::check_group(view.layers(), next);
-      return valid ? check_holds_and_waits(view, resource.type, next) : invalid(valid.error());
+      return valid ? check_own_keys(view, resource.type, next) : invalid(valid.error());
     }
     case ResourceType::kClientMetrics: {
       const auto valid = config::check_client_metrics(next);
@@ -183,13 +183,14 @@ ApiError check_values(const View& view, const Context& context, const ConfigReso
 ApiError check_guarded(const View& view, const ConfigResource& resource, const Changed& changed) {
   if (resource.type != ResourceType::kBroker) return {};
   const auto min_isr = changed.find(std::string(kMinIsr));
-  // A broker that is alone has nobody to disagree with. The second one to register unifies it.
-  const bool shared = view.image().elr_enabled() && view.image().brokers().size() > 1;
-  if (shared && min_isr != changed.end()) {
-    if (!resource.name.empty()) {
+  if (view.image().elr_enabled() && min_isr != changed.end()) {
+    // A sole broker can have a stored value of its own, which an operator must be able to remove.
+    const bool removes_stored =
+        !min_isr->second && view.image().configs(resource.type, resource.name).contains(kMinIsr);
+    if (!resource.name.empty() && !removes_stored) {
       return invalid("Broker-level min.insync.replicas cannot be altered while ELR is enabled.");
     }
-    if (!min_isr->second) {
+    if (resource.name.empty() && !min_isr->second) {
       return invalid("Cluster-level min.insync.replicas cannot be removed while ELR is enabled.");
     }
   }
@@ -218,7 +219,8 @@ ApiError check_default_rule(const View& view, const ConfigValues& next,
                             const ConfigValues& before) {
   const std::string_view rule = config::text_at(next, config::kDefaultResidencyKey);
   if (rule.empty() || rule == config::text_at(before, config::kDefaultResidencyKey)) return {};
-  return check_own_keys(view, {{std::string(config::kDefaultResidencyKey), std::string(rule)}});
+  return check_own_keys(view, ResourceType::kTopic,
+                        {{std::string(config::kDefaultResidencyKey), std::string(rule)}});
 }
 
 ApiError check_change(const View& view, const Context& context, const ConfigResource& resource,

@@ -3,6 +3,7 @@
 #include "controller/bootstrap.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/own_state.h"
+#include "metadata/node_kind.h"
 
 namespace moldau::controller {
 
@@ -18,11 +19,12 @@ Decision<wire::ControllerRegistrationResponse> register_controller(
         "The current MetadataVersion is too old to support controller registrations.";
     return decision;
   }
-  if (!admits_sender(view, request)) {
+  if (std::string why =
+          why_not_admitted(view, request.controller_id, metadata::features_of(request));
+      !why.empty()) {
     // To a controller, UNSUPPORTED_VERSION would mean that it need not register.
     decision.response.error_code = ErrorCode::kInvalidRegistration;
-    decision.response.error_message =
-        "This cluster needs its level of the feature moldau.version on every node.";
+    decision.response.error_message = std::move(why);
     return decision;
   }
   wire::RegisterControllerRecord record;
@@ -41,7 +43,6 @@ Decision<wire::ControllerRegistrationResponse> register_controller(
                                .max_supported_version = feature.max_supported_version,
                                .unknown_tags = {}});
   }
-  mark_if_upgraded(view, record);
   decision.records.push_back(view.record(std::move(record)));
   return decision;
 }
@@ -92,7 +93,7 @@ Upkeep activation(const View& view, std::span<const metadata::Record> bootstrap)
       abort();
       upkeep.note = "aborts the metadata transaction that was open";
     } else {
-      // A controller that divides less carefully than batches.h (0.4.0, or any before
+      // A controller that divides less carefully than batches.h (any before
       // metadata.version 3.6-IV1) may have committed a part of a fencing. If that broker is heard
       // again, it is never fenced, and no unfencing gives it its partitions back.
       elect_missing_leaders(view, {}, upkeep.records);

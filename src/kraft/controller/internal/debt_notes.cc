@@ -83,20 +83,7 @@ void note_tier_switch(const metadata::Image& image, const wire::ConfigRecord& se
   // A manifest may have a number that the metadata has lost by going back.
   const std::int64_t next =
       std::max(metadata::tier_switches(image, topic->id).value_or(0) + 1, now.value());
-  const bool counts = image.feature_level(metadata::kMoldauVersionFeature) >= metadata::kErasLevel;
-  notes.push_back(switches_note(topic->id.to_string(), std::to_string(counts ? next : 0)));
-}
-
-// A leader of an older release writes manifests without the count. Its records would pass for
-// those of a tier that was turned off since.
-void stop_counting_switches(const metadata::Image& image, const wire::FeatureLevelRecord& level,
-                            DebtNotes& notes) {
-  if (level.name != metadata::kMoldauVersionFeature || level.feature_level >= metadata::kErasLevel)
-    return;
-  for (const auto& [resource, values] : image.configs()) {
-    if (std::to_underlying(resource.type) != metadata::kTierSwitchesResourceType) continue;
-    notes.push_back(switches_note(resource.name, "0"));
-  }
+  notes.push_back(switches_note(topic->id.to_string(), std::to_string(next)));
 }
 
 }  // namespace
@@ -108,8 +95,6 @@ void add_debt_notes(const View& view, base::Timestamp now, std::vector<metadata:
   for (const metadata::Record& record : records) {
     if (const auto* setting = std::get_if<wire::ConfigRecord>(&record.record)) {
       note_tier_switch(image, *setting, now, notes);
-    } else if (const auto* level = std::get_if<wire::FeatureLevelRecord>(&record.record)) {
-      stop_counting_switches(image, *level, notes);
     } else if (const auto* removal = std::get_if<wire::RemoveTopicRecord>(&record.record)) {
       const metadata::Topic& topic = *image.topic(removal->topic_id);
       if (has_absent_holder(image, topic)) deleted.push_back(&topic);

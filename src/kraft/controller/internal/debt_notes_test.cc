@@ -1,6 +1,5 @@
 #include "controller/internal/controller_fixture.h"
 #include "metadata/deletion_debts.h"
-#include "metadata/moldau_version.h"
 
 namespace moldau::controller {
 namespace {
@@ -37,7 +36,7 @@ class NotesOfDebts : public ControllerTest {
   }
 };
 
-TEST_F(NotesOfDebts, CountSwitchesOnlyWhileNoOlderLeaderCanRun) {
+TEST_F(NotesOfDebts, CountHowOftenATierWasTurnedOff) {
   const base::TopicId id = create_tiered("t");
   const auto switches = [&] { return metadata::tier_switches(controller_.image(), id); };
   set_tier("TRUE");
@@ -50,14 +49,6 @@ TEST_F(NotesOfDebts, CountSwitchesOnlyWhileNoOlderLeaderCanRun) {
   set_tier("false");
   set_tier("true");
   EXPECT_EQ(switches(), 2);
-  wire::UpdateFeaturesRequest lower;
-  lower.feature_updates.push_back({.feature = std::string(metadata::kMoldauVersionFeature),
-                                   .max_version_level = metadata::kTiersLevel,
-                                   .upgrade_type = 2});
-  ASSERT_EQ(serve(lower).error_code, ErrorCode::kNone);
-  EXPECT_EQ(switches(), 0);
-  set_tier("false");
-  EXPECT_EQ(switches(), 0);
   remove("t");
   EXPECT_EQ(switches(), std::nullopt);
 }

@@ -27,8 +27,8 @@ TouchedMinimums minimums_touched_by(const metadata::Image& image,
       touched.of_all |= set->resource_type == std::to_underlying(metadata::ResourceType::kBroker);
       if (const auto* topic = image.topic(set->resource_name)) touched.topics.insert(topic->id);
     } else if (const auto* level = std::get_if<wire::FeatureLevelRecord>(&record.record)) {
-      touched.of_all |= level->name == metadata::kMoldauVersionFeature &&
-                        (level->feature_level >= metadata::kRackRulesLevel) != counts;
+      touched.of_all |=
+          level->name == metadata::kMoldauVersionFeature && (level->feature_level > 0) != counts;
     } else if (const auto* broker = std::get_if<wire::RegisterBrokerRecord>(&record.record)) {
       if (!counts || metadata::racks_in(image)(broker->broker_id) == broker->rack.value_or(""))
         continue;

@@ -255,15 +255,21 @@ class SoleBrokerTest : public ReplicatedTest {
   void SetUp() override {}
 };
 
-// Programs that set up a single node did this before there was ELR.
-TEST_F(SoleBrokerTest, HasAMinimumOfItsOwnUntilASecondBrokerRegisters) {
+TEST_F(SoleBrokerTest, GetsNoMinimumOfItsOwnAndLosesAStoredOne) {
   const auto kBroker = metadata::ResourceType::kBroker;
+  const auto store = [&] {
+    append({{.record = wire::ConfigRecord{4, "1", "min.insync.replicas", "3", {}}}});
+  };
   ASSERT_EQ(set_feature(metadata::kElrFeature, 1), ErrorCode::kNone);
   restart(1, {});
-  EXPECT_EQ(set_config("min.insync.replicas", "3", kBroker, "1"), ErrorCode::kNone);
+  EXPECT_EQ(set_config("min.insync.replicas", "3", kBroker, "1"), ErrorCode::kInvalidConfig);
+  store();
+  const wire::AlterConfigsRequest unset{.resources = {{.resource_type = 4, .resource_name = "1"}}};
+  EXPECT_EQ(serve(unset).responses.at(0).error_code, ErrorCode::kNone);
+  EXPECT_TRUE(controller_.image().configs(kBroker, "1").empty());
+  store();
   restart(2, {});
   EXPECT_TRUE(controller_.image().configs(kBroker, "1").empty());
-  EXPECT_EQ(set_config("min.insync.replicas", "3", kBroker, "1"), ErrorCode::kInvalidConfig);
 }
 
 TEST_F(WithoutElrTest, AnUpgradeNeedsItsMetadataVersion) {

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "config/epoch_jumps.h"
-#include "controller/internal/own_state.h"
 #include "metadata/era_of.h"
 #include "metadata/kafka_tier.h"
 #include "metadata/snapshot.h"
@@ -80,15 +79,6 @@ wire::ErrorCode change_era(const View& view, std::string_view change,
     return wire::ErrorCode::kNone;
   }
   const bool begins = next->first_epoch > metadata::era_epoch_of(image);
-  if (begins && !metadata::has_eras_level(image)) {
-    // An older release knows neither the role nor the remedies of a new era.
-    if (reason_not_supported(view, metadata::kMoldauVersionFeature, metadata::kErasLevel)) {
-      return wire::ErrorCode::kUnsupportedVersion;
-    }
-    records.push_back(
-        view.record(wire::FeatureLevelRecord{.name = std::string(metadata::kMoldauVersionFeature),
-                                             .feature_level = metadata::kErasLevel}));
-  }
   if (begins) raise_leader_epochs(view, next->first_epoch, records);
   records.push_back(era_record(view, config::kEraKey, next->to_string()));
   if (begins || metadata::doubt_of(image) == metadata::kOpenDoubt) {
@@ -109,23 +99,11 @@ void doubt_new_addresses(const View& view, const wire::RegisterBrokerRecord& nex
   set_doubt(view, metadata::kOpenDoubt, records);
 }
 
-ApiError fit_era_to_level(const View& view, std::int16_t level,
-                          std::vector<metadata::Record>& records) {
-  const std::optional<config::Era> era = metadata::era_of(view.image());
-  if (level >= metadata::kErasLevel) return {};
-  if (level < metadata::kTiersLevel) {
-    if (era) records.push_back(era_record(view, config::kEraKey, std::nullopt));
-    set_doubt(view, metadata::kNoDoubt, records);
-    return {};
+void drop_era(const View& view, std::vector<metadata::Record>& records) {
+  if (metadata::era_of(view.image())) {
+    records.push_back(era_record(view, config::kEraKey, std::nullopt));
   }
-  const bool may_be_copy =
-      (era && era->is_copy) || metadata::doubt_of(view.image()) != metadata::kNoDoubt;
-  if (!may_be_copy || !metadata::has_eras_level(view.image())) return {};
-  return {.code = wire::ErrorCode::kInvalidUpdateVersion,
-          .message =
-              "This cluster may run on a copy of the disks, and an older release would change the "
-              "store of the original. If it is or replaces the original, run moldau tier sync "
-              "--take-over first."};
+  set_doubt(view, metadata::kNoDoubt, records);
 }
 
 }  // namespace moldau::controller

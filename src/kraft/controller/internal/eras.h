@@ -4,7 +4,6 @@
 // loop.
 #pragma once
 
-#include <cstdint>
 #include <string_view>
 #include <vector>
 
@@ -32,10 +31,7 @@ void skip_leader_epochs(const View& view, base::BrokerId broker,
 // Call it before the broker's registration is replaced.
 void doubt_new_addresses(const View& view, const wire::RegisterBrokerRecord& next,
                          std::vector<metadata::Record>& records);
-// Adapts the stored era (config::Era, by which copied disks are recognized) when moldau.version
-// changes to `level`. Below kTiersLevel the era is deleted. A downgrade to kTiersLevel fails while
-// the cluster may run on copied disks.
-[[nodiscard]] ApiError fit_era_to_level(const View& view, std::int16_t level,
-                                        std::vector<metadata::Record>& records);
+// Adds the records that delete the stored era, for lowering moldau.version to 0.
+void drop_era(const View& view, std::vector<metadata::Record>& records);
 
 }  // namespace moldau::controller

@@ -3,10 +3,10 @@
 #include <utility>
 
 #include "controller/internal/decisions.h"
-#include "controller/internal/eras.h"
 #include "controller/internal/own_state.h"
 #include "controller/internal/rack_checks.h"
 #include "metadata/moldau_version.h"
+#include "metadata/node_kind.h"
 
 namespace moldau::controller {
 namespace {
@@ -53,12 +53,15 @@ std::optional<std::string> reason_not_supported(const View& view, std::string_vi
   const std::string self = "Local controller " + std::to_string(view.settings.node_id.value());
   if (auto why = not_supported_by(self, metadata::supported_range(feature), level)) return why;
   for (const auto& [id, broker] : view.image().brokers()) {
+    // An old release is neither unfenced nor registered again, so such a node can only come back
+    // upgraded. It may also be gone for good.
+    if (broker.fenced && metadata::runs_old_release(broker.features)) continue;
     const std::string who = "Broker " + std::to_string(id.value());
     if (auto why = not_supported_by(who, range_of(broker.features, feature), level)) return why;
   }
   if (!view.version().controller_registration()) return std::nullopt;
   for (const auto& [id, controller] : view.image().controllers()) {
-    if (id == view.settings.node_id) continue;
+    if (id == view.settings.node_id || metadata::runs_old_release(controller.features)) continue;
     const bool votes = std::ranges::count(view.settings.voters, id) > 0;
     // A controller that was replaced stays registered. It must not hold a level back for good, nor
     // one that the controller raises by itself.
@@ -72,6 +75,11 @@ std::optional<std::string> reason_not_supported(const View& view, std::string_vi
     if (!why) continue;
     if (!votes) *why += " (if it is gone for good: moldau quorum unregister " + node + ")";
     return why;
+  }
+  // Above level 0 no voter runs Kafka.
+  if (feature == metadata::kMoldauVersionFeature && level <= metadata::kMoldauLevel &&
+      view.image().feature_level(feature) > 0) {
+    return std::nullopt;
   }
   for (const auto voter : view.settings.voters) {
     if (voter == view.settings.node_id || view.image().controllers().contains(voter)) continue;
@@ -149,27 +157,9 @@ ApiError update_one(const View& view, const Update& update,
     return refuse_level(update.feature, level, "Feature " + update.feature + " not found.");
   }
   if (update.feature == metadata::kMoldauVersionFeature) {
-    if (level < metadata::kHoldsAndWaitsLevel) {
-      if (ApiError error = check_no_holds_or_waits(view); error.failed()) return error;
-    }
-    if (ApiError error = check_level_for_tiers(view, level); error.failed()) return error;
-    if (level > 0 && level < metadata::kEncryptedLinksLevel) {
-      if (ApiError error = check_no_encrypted_link(view); error.failed()) return error;
-    }
-    if (level > 0 && level < metadata::kSchemaChecksLevel) {
-      if (ApiError error = check_no_schema_keys(view); error.failed()) return error;
-    }
-    if (ApiError error = fit_era_to_level(view, level, records); error.failed()) return error;
-    if (level > 0) {
-      clear_upgrade_marks(view, records);
-      for (auto& removal : view.settings.links->removals_for_level(view.image(), level)) {
-        records.push_back(view.record(std::move(removal)));
-      }
-    } else if (*type != UpgradeType::kUpgrade) {
-      ApiError error = drop_own_state(view, *type == UpgradeType::kUnsafeDowngrade, records);
-      if (error.failed()) return error;
-    }
-    if (level == now) return {};
+    ApiError error = prepare_own_level(view, level, *type != UpgradeType::kUpgrade,
+                                       *type == UpgradeType::kUnsafeDowngrade, records);
+    if (error.failed() || level == now) return error;
   }
   if (update.feature == metadata::kElrFeature && level > 0) unify_min_isr(view, records);
   wire::FeatureLevelRecord record;

@@ -14,8 +14,8 @@ namespace moldau::controller {
 
 struct ForkEvidence {
   security::ForkTicket ticket;
-  // The brokers' confirmations of the files that they have staged. A broker without one is trusted,
-  // because release 0.2.0 sends none.
+  // The brokers' confirmations of the files that they have staged. Only a void one takes its broker
+  // out of the ISR.
   std::vector<wire::ForkReceipt> receipts;
 };
 

@@ -1,4 +1,4 @@
-// moldau.version 9, which keeps out the releases that would ignore a hold or a queue's order.
+// moldau.version keeps out Apache Kafka, which would ignore a hold or a queue's order.
 #include "controller/internal/replicated_fixture.h"
 #include "metadata/moldau_version.h"
 
@@ -36,11 +36,11 @@ class HoldsAndWaits : public ReplicatedTest, public testing::WithParamInterface<
     update.upgrade_type = unsafe ? 3 : 2;
     return serve(request).error_message.value_or("");
   }
-  ErrorCode register_older_release() {
+  ErrorCode register_kafka() {
     auto request = registration(6);
-    for (auto& feature : request.features) {
-      if (feature.name == metadata::kMoldauVersionFeature) feature.max_supported_version = 8;
-    }
+    std::erase_if(request.features, [](const auto& feature) {
+      return feature.name == metadata::kMoldauVersionFeature;
+    });
     return serve(request).error_code;
   }
   int level() { return controller_.image().feature_level(metadata::kMoldauVersionFeature); }
@@ -49,34 +49,17 @@ class HoldsAndWaits : public ReplicatedTest, public testing::WithParamInterface<
 TEST_P(HoldsAndWaits, OnlyACommandLowersTheLevelAndOnlyWithoutTheSetting) {
   ASSERT_EQ(set(), "");
   EXPECT_EQ(level(), 9);
-  EXPECT_EQ(register_older_release(), ErrorCode::kUnsupportedVersion);
-  EXPECT_TRUE(downgrade(8, false).contains(": t. Those need moldau.version 9"));
-  EXPECT_TRUE(downgrade(0, true).contains("Those need moldau.version 9"));
+  EXPECT_EQ(register_kafka(), ErrorCode::kUnsupportedVersion);
+  EXPECT_TRUE(downgrade(0, true).contains("would ignore: t. Unset"));
   ASSERT_EQ(unset(), "");
   EXPECT_EQ(level(), 9);
   EXPECT_EQ(downgrade(0, false), "");
-  EXPECT_EQ(register_older_release(), ErrorCode::kNone);
+  EXPECT_EQ(register_kafka(), ErrorCode::kNone);
 }
 
-TEST_P(HoldsAndWaits, TheEndOfOtherStateLeavesTheLevel) {
-  ASSERT_EQ(set(), "");
-  for (const auto& [key, value] :
-       {std::pair("moldau.schema.value", "id"), {"moldau.leader.racks", "eu"}}) {
-    ASSERT_EQ(put(ResourceType::kTopic, key, value), "");
-    ASSERT_EQ(put(ResourceType::kTopic, key, std::nullopt), "");
-    EXPECT_EQ(level(), 9);
-  }
-  const auto of_brokers = std::to_underlying(ResourceType::kBroker);
-  append({{.record = wire::ConfigRecord{of_brokers, "", "moldau.min.insync.racks", "2", {}},
-           .version = 0}});
-  ASSERT_EQ(set_config("moldau.min.insync.racks", "1", ResourceType::kBroker, ""),
-            ErrorCode::kNone);
-  EXPECT_EQ(level(), 9);
-}
-
-TEST_P(HoldsAndWaits, ANodeOfAnOlderReleaseRefusesTheSetting) {
-  ASSERT_EQ(register_older_release(), ErrorCode::kNone);
-  EXPECT_TRUE(set().contains("needs moldau.version 9: Broker 6 only supports"));
+TEST_P(HoldsAndWaits, TheSettingIsRefusedBesideKafka) {
+  ASSERT_EQ(register_kafka(), ErrorCode::kNone);
+  EXPECT_TRUE(set().contains("needs moldau.version 9. Node 6 runs Apache Kafka"));
   EXPECT_EQ(level(), 0);
   EXPECT_EQ(put(ResourceType::kTopic, "retention.ms", "1000"), "");
   EXPECT_EQ(put(ResourceType::kGroup, "share.auto.offset.reset", "earliest"), "");

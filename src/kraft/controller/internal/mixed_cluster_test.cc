@@ -1,4 +1,4 @@
-// A controller beside nodes of Apache Kafka and of earlier releases.
+// A controller beside nodes of Apache Kafka.
 #include "controller/internal/controller_fixture.h"
 #include "metadata/moldau_version.h"
 
@@ -60,19 +60,18 @@ class ChosenSessions : public KafkaSessions {
 
 TEST_F(ChosenSessions, HoldForKafkaToo) { EXPECT_TRUE(kafka_is_fenced_after(3)); }
 
-// A cluster at the levels of release 0.5.0.
-class EarlierRelease : public ControllerTest {
+// A cluster at the levels of Kafka 4.1.
+class EarlierKafka : public ControllerTest {
  protected:
-  EarlierRelease()
-      : ControllerTest(settings(), {.metadata_version = metadata::metadata_version_of(30)}) {}
+  EarlierKafka()
+      : ControllerTest(settings(), {.metadata_version = metadata::metadata_version_of(27)}) {}
 
   template <class Request>
   void register_old(Request request) {
     request.features.clear();
     request.features.push_back(
-        {.name = "metadata.version", .min_supported_version = 7, .max_supported_version = 30});
+        {.name = "metadata.version", .min_supported_version = 7, .max_supported_version = 27});
     request.features.push_back({.name = "kraft.version", .max_supported_version = 1});
-    request.features.push_back({.name = "moldau.version", .max_supported_version = 4});
     ASSERT_EQ(serve(request).error_code, ErrorCode::kNone);
   }
   void register_old_controller(int id) {
@@ -89,13 +88,13 @@ class EarlierRelease : public ControllerTest {
   }
 };
 
-TEST_F(EarlierRelease, ABrokerHoldsTheLevelsBack) {
+TEST_F(EarlierKafka, ABrokerHoldsTheLevelsBack) {
   register_old(registration(1));
-  EXPECT_TRUE(raise("metadata.version", 33).ends_with("Broker 1 only supports versions 7-30"));
+  EXPECT_TRUE(raise("metadata.version", 33).ends_with("Broker 1 only supports versions 7-27"));
   EXPECT_TRUE(raise("share.version", 2).ends_with("Broker 1 does not support this feature."));
 }
 
-TEST_F(EarlierRelease, AFormerVoterHoldsThemBackOnlyWhereItCanBeUnregistered) {
+TEST_F(EarlierKafka, AFormerVoterHoldsThemBackOnlyWhereItCanBeUnregistered) {
   register_old_controller(101);
   controller_.set_voters({BrokerId(100), BrokerId(101)}, 1);
   EXPECT_TRUE(raise("metadata.version", 33).contains("Controller 101"));

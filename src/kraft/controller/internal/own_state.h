@@ -1,56 +1,39 @@
-// "Own state" is the metadata that only Moldau keeps: cluster links, and the topic settings
+// "Own state" is the metadata that only Moldau keeps, such as cluster links and the topic settings
 // moldau.*. Apache Kafka would drop it, so a cluster must not have both own state and Kafka nodes.
-// These checks keep the two apart, and raise or lower the feature moldau.version with the state.
-// The functions are pure, and run on any loop.
+// These checks keep the two apart, and raise the feature moldau.version with the state. The
+// functions are pure, and run on any loop.
 #pragma once
 
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "controller/internal/decisions.h"
 
 namespace moldau::controller {
 
-// Returns an error if these topic settings would be the first Moldau-only metadata of a cluster
-// that has an Apache Kafka node, or need a moldau.version that the cluster cannot have.
-[[nodiscard]] ApiError check_own_keys(const View& view, const config::Values& topic_settings);
-// Returns an error if the link would be the first Moldau-only metadata of a cluster that has an
-// Apache Kafka node, or if some node could not read its encrypted credentials.
+// Returns a list for an error message, which has the first names and counts the others.
+[[nodiscard]] std::string first_of_names(const std::vector<std::string_view>& names);
+
+// Returns an error if `what` needs moldau.version to be raised, and the controller must not raise
+// it. `checked` names a resource whose stored minimum of racks has just been checked, if any.
+[[nodiscard]] ApiError check_level_for(const View& view, std::string_view what,
+                                       std::string_view checked = {});
+// Returns an error if the cluster cannot store these settings of a topic or a group.
+[[nodiscard]] ApiError check_own_keys(const View& view, metadata::ResourceType type,
+                                      const config::Values& settings);
+// Returns an error if the change creates a link in a cluster whose moldau.version cannot be raised.
 [[nodiscard]] ApiError check_link(const View& view, const wire::ChangeLinksRequest::Change& change);
-// Returns an error if any link has encrypted credentials, which forbids a downgrade.
-[[nodiscard]] ApiError check_no_encrypted_link(const View& view);
-// Returns an error if any topic has a setting moldau.schema.*, which forbids a downgrade.
-[[nodiscard]] ApiError check_no_schema_keys(const View& view);
-// Returns an error if `settings` have a topic's moldau.retention.* or a group's moldau.share.*, and
-// the cluster cannot have the moldau.version that those need.
-[[nodiscard]] ApiError check_holds_and_waits(const View& view, metadata::ResourceType type,
-                                             const config::Values& settings);
-// Returns an error if any topic or group has such a setting, which forbids an unsafe downgrade too.
-[[nodiscard]] ApiError check_no_holds_or_waits(const View& view);
 // Checks a change of the cluster-wide broker settings from `before` to `next`. Returns an error if
 // it replaces moldau.tier.id, or sets it while the cluster cannot use tiered storage.
 [[nodiscard]] ApiError check_tier_id(const View& view, const config::Values& next,
                                      const config::Values& before);
-// Returns an error if tiered topics or an object store keep moldau.version from changing to
-// `level`.
-[[nodiscard]] ApiError check_level_for_tiers(const View& view, std::int16_t level);
 
-// Returns whether a node that supports these features may register.
-[[nodiscard]] bool admits_node(const View& view, const metadata::Features& features);
-template <class Request>
-[[nodiscard]] bool admits_sender(const View& view, const Request& request) {
-  metadata::Features features;
-  for (const auto& feature : request.features) {
-    features[feature.name] = {.min = feature.min_supported_version,
-                              .max = feature.max_supported_version};
-  }
-  return admits_node(view, features);
-}
+// Returns why a node that supports these features must not register, or an empty string.
+[[nodiscard]] std::string why_not_admitted(const View& view, base::BrokerId node,
+                                           const metadata::Features& features);
 
-// Adds a feature to a controller's new registration if that node once ran release 0.1.0. The
-// cluster then stays able to downgrade to that release.
-void mark_if_upgraded(const View& view, wire::RegisterControllerRecord& record);
-
-// Adds to `records` the change of moldau.version that they require, if any.
+// Adds to `records` the raise of moldau.version that they require, if any.
 void add_own_level(const View& view, std::vector<metadata::Record>& records);
 template <class Response>
 [[nodiscard]] Decision<Response> with_own_level(const View& view, Decision<Response> decision) {
@@ -59,14 +42,14 @@ template <class Response>
   follow_minimums(view, decision.records);
   return decision;
 }
+// Raises moldau.version if the stored metadata calls for it. If the raise is barred, the result has
+// only a note, which says why.
+[[nodiscard]] Upkeep raise_stored_level(const View& view);
 
-// Adds records that remove the feature which mark_if_upgraded() has set. They precede an operator's
-// raise of moldau.version, which ends the option to downgrade to release 0.1.0.
-void clear_upgrade_marks(const View& view, std::vector<metadata::Record>& records);
-// Adds records that delete all Moldau-only metadata, for lowering moldau.version to 0. Unless
-// `unsafe` is set, it returns an error that lists what would be lost. It always fails while a link
-// keeps a topic read-only.
-[[nodiscard]] ApiError drop_own_state(const View& view, bool unsafe,
-                                      std::vector<metadata::Record>& records);
+// Checks an operator's change of moldau.version to `level`, and adds the records that must precede
+// it. A downgrade to 0 deletes all own state. Unless it is `unsafe`, it fails with a list of what
+// would be lost.
+[[nodiscard]] ApiError prepare_own_level(const View& view, std::int16_t level, bool downgrade,
+                                         bool unsafe, std::vector<metadata::Record>& records);
 
 }  // namespace moldau::controller

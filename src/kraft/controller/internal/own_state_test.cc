@@ -3,6 +3,7 @@
 #include "metadata/era_of.h"
 #include "metadata/moldau_version.h"
 #include "wire/membership_tags.h"
+#include "wire/tag_content.h"
 
 namespace moldau::controller {
 namespace {
@@ -10,32 +11,58 @@ namespace {
 // The controller is node 100.
 class OwnState : public ControllerTest {
  protected:
-  // As the earlier releases formatted it.
-  explicit OwnState(Settings with = settings())
-      : ControllerTest(std::move(with), {.metadata_version = metadata::metadata_version_of(30)}) {}
+  explicit OwnState(Settings with = settings(), std::int16_t metadata_version = 30)
+      : ControllerTest(std::move(with),
+                       {.metadata_version = metadata::metadata_version_of(metadata_version)}) {}
 
-  enum class Runs : std::uint8_t { kThis, kFourthRelease, kThirdRelease, kFirstRelease, kKafka };
+  // 0.21.0 registers as this release does.
+  enum class Runs : std::uint8_t { kThis, kOldRelease, kFirstRelease, kKafka };
 
   wire::BrokerRegistrationRequest node(int id, Runs runs) {
-    auto request = registration(id);
-    if (runs == Runs::kThirdRelease || runs == Runs::kFourthRelease) {
-      for (auto& feature : request.features) {
-        if (feature.name != metadata::kMoldauVersionFeature) continue;
-        feature.max_supported_version = runs == Runs::kThirdRelease ? 2 : 3;
-      }
-    } else if (runs != Runs::kThis) {
-      std::erase_if(request.features, [](const auto& feature) {
-        return feature.name == metadata::kMoldauVersionFeature;
-      });
-    }
-    if (runs == Runs::kThis || runs == Runs::kKafka) return request;
-    std::erase_if(request.features, [](const auto& feature) {
-      return feature.name == metadata::kShareFeature || feature.name == metadata::kStreamsFeature;
+    auto request = registration(id, ++processes_);
+    if (runs == Runs::kThis) return request;
+    std::erase_if(request.features, [runs](const auto& feature) {
+      return feature.name == metadata::kMoldauVersionFeature ||
+             (runs == Runs::kFirstRelease && feature.name == metadata::kShareFeature);
     });
     for (auto& feature : request.features) {
       if (feature.name == metadata::kMetadataVersionFeature) feature.max_supported_version = 30;
     }
+    if (runs == Runs::kOldRelease) {
+      request.features.push_back({.name = "moldau.version", .max_supported_version = 8});
+    }
     return request;
+  }
+  // As an old release has left them in the metadata.
+  template <class Registration>
+  void store_registration(Registration record, int id, Runs runs) {
+    for (const auto& feature : node(id, runs).features) {
+      record.features.push_back({.name = feature.name,
+                                 .min_supported_version = feature.min_supported_version,
+                                 .max_supported_version = feature.max_supported_version});
+    }
+    const std::int16_t version =
+        metadata::record_version(record, *controller_.image().metadata_version());
+    append({{.record = std::move(record), .version = version}});
+  }
+  void store_broker(int id, Runs runs, bool fenced) {
+    epochs_[id] = BrokerEpoch(next_.value());
+    store_registration(
+        wire::RegisterBrokerRecord{
+            .broker_id = BrokerId(id), .broker_epoch = epochs_[id], .fenced = fenced},
+        id, runs);
+  }
+  void store_level(std::int16_t level) {
+    append(
+        {{.record = wire::FeatureLevelRecord{.name = "moldau.version", .feature_level = level}}});
+  }
+  void store_setting(std::int8_t type, const std::string& name, const std::string& key,
+                     const std::string& value) {
+    append({{.record = wire::ConfigRecord{type, name, key, value, {}}}});
+  }
+  void restart_controller() {
+    controller_.deactivate();
+    activate();
   }
   bool broker_joins(int id, Runs runs) {
     return serve(node(id, runs)).error_code == ErrorCode::kNone;
@@ -73,23 +100,6 @@ class OwnState : public ControllerTest {
     change.settings.push_back({.name = "source", .value = std::move(source)});
     return serve(request).results.at(0).error_code == ErrorCode::kNone;
   }
-  void store_of(const std::string& topic, std::string_view key, const std::string& value) {
-    wire::ChangeLinksRequest request;
-    auto& change = request.changes.emplace_back();
-    change.name = topic;
-    change.topic_id = controller_.image().topic(topic)->id;
-    change.settings.push_back({.name = std::string(key), .value = value});
-    ASSERT_EQ(serve(request).results.at(0).error_code, ErrorCode::kNone);
-  }
-  void delete_mirrored(const std::vector<std::string>& topics) {
-    wire::DeleteTopicsRequest request;
-    for (const std::string& topic : topics) {
-      create(topic, 1);
-      store_of(topic, "moldau.link.reader.us", "mirror;eu;");
-      request.topic_names.emplace_back(topic);
-    }
-    serve(request);
-  }
   // The types are 1 upgrade, 2 safe downgrade and 3 unsafe downgrade.
   std::string update(std::int16_t to, std::int8_t type) {
     wire::UpdateFeaturesRequest request;
@@ -101,49 +111,131 @@ class OwnState : public ControllerTest {
   [[nodiscard]] int own_level() const {
     return controller_.image().feature_level(metadata::kMoldauVersionFeature);
   }
+
+  std::uint64_t processes_ = 1;
 };
 
-TEST_F(OwnState, RaisesTheLevelAndKeepsOtherNodesOutUntilItIsRemoved) {
+TEST_F(OwnState, RaisesTheLevelAndKeepsKafkaOutUntilADowngrade) {
   start_broker(1);
   start_broker(2);
+  run_upkeep();
   EXPECT_EQ(own_level(), 0);
   ASSERT_TRUE(set_link("a:9092"));
-  EXPECT_EQ(own_level(), 3);
-  for (const Runs runs : {Runs::kKafka, Runs::kFirstRelease}) {
-    EXPECT_FALSE(broker_joins(3, runs));
-    EXPECT_FALSE(controller_joins(3, runs));
-  }
+  EXPECT_EQ(own_level(), 9);
   ASSERT_TRUE(set_link(std::nullopt));
-  EXPECT_EQ(own_level(), 0);
+  EXPECT_FALSE(broker_joins(3, Runs::kKafka));
+  EXPECT_FALSE(controller_joins(3, Runs::kKafka));
+  ASSERT_EQ(update(0, 2), "");
+  run_upkeep();
   EXPECT_TRUE(broker_joins(3, Runs::kKafka));
+  EXPECT_TRUE(controller_joins(3, Runs::kKafka));
 }
 
-TEST_F(OwnState, OfSchemasKeepsOutTheReleaseThatWouldNotCheck) {
-  start_broker(1);
-  ASSERT_EQ(create_table("table"), "");
+TEST_F(OwnState, OfSchemasOrLinksRaisesALoneNode) {
+  start_broker(100);
   ASSERT_EQ(create_checked("a"), "");
-  ASSERT_EQ(create_checked("b"), "");
-  EXPECT_EQ(own_level(), 4);
-  EXPECT_FALSE(broker_joins(2, Runs::kFourthRelease));
-  EXPECT_TRUE(update(3, 3).contains("need moldau.version 4: a, b."));
-  delete_named("a");
-  EXPECT_EQ(own_level(), 4);
-  delete_named("b");
+  EXPECT_EQ(own_level(), 9);
+  ASSERT_EQ(update(0, 3), "");
+  ASSERT_TRUE(set_link("a:9092"));
+  EXPECT_EQ(own_level(), 9);
+}
+
+TEST_F(OwnState, HasNoLevelBetween0And9) {
+  for (std::int16_t level = 1; level <= 8; ++level) {
+    EXPECT_TRUE(update(level, 1).contains("moldau.version is 0 or 9")) << level;
+  }
+  ASSERT_EQ(update(9, 1), "");
+  EXPECT_TRUE(update(8, 3).contains("moldau.version is 0 or 9"));
+  EXPECT_EQ(own_level(), 9);
+}
+
+TEST_F(OwnState, AnOldReleaseCannotRegister) {
+  for (const Runs runs : {Runs::kOldRelease, Runs::kFirstRelease}) {
+    const auto response = serve(node(2, runs));
+    EXPECT_EQ(response.error_code, ErrorCode::kUnsupportedVersion);
+    EXPECT_TRUE(wire::tag_content(response.unknown_tags, wire::kRefusalReasonTag)
+                    .text()
+                    .contains("node 2 runs a release before 0.21.0"));
+    EXPECT_FALSE(controller_joins(2, runs));
+  }
+  EXPECT_TRUE(broker_joins(2, Runs::kKafka));
+  EXPECT_TRUE(broker_joins(3, Runs::kThis));
+}
+
+TEST_F(OwnState, AnOldBrokerThatStillRunsKeepsNoSession) {
+  store_broker(2, Runs::kOldRelease, false);
+  restart_controller();
+  for (int second = 0; second < 10; ++second) {
+    now_ = now_ + seconds(1);
+    EXPECT_EQ(beat(2).error_code, ErrorCode::kUnsupportedVersion);
+    run_upkeep();
+  }
+  EXPECT_TRUE(controller_.image().broker(BrokerId(2))->fenced);
+}
+
+TEST_F(OwnState, AStoredLevelRisesOverNodesThatAreGoneForGood) {
+  store_broker(1, Runs::kOldRelease, false);
+  store_broker(2, Runs::kFirstRelease, true);
+  store_registration(wire::RegisterControllerRecord{.controller_id = BrokerId(101)}, 101,
+                     Runs::kOldRelease);
+  controller_.set_voters({BrokerId(100), BrokerId(101), BrokerId(102)}, 1);
+  store_level(3);
+  restart_controller();
+  EXPECT_TRUE(controller_.tick(context()).note.contains("cannot raise moldau.version from 3"));
+  EXPECT_EQ(own_level(), 3) << "broker 1 may still run";
+  now_ = now_ + seconds(10);
+  run_upkeep();
+  EXPECT_EQ(own_level(), 9);
+  for (std::int16_t level = 1; level <= 8; ++level) {
+    store_level(level);
+    run_upkeep();
+    EXPECT_EQ(own_level(), 9) << level;
+  }
+}
+
+TEST_F(OwnState, OfLinksThatIsStoredAtLevel0RaisesIt) {
+  store_registration(wire::RegisterControllerRecord{.controller_id = BrokerId(100),
+                                                    .features = {{.name = "moldau.upgraded",
+                                                                  .max_supported_version = 1}}},
+                     100, Runs::kOldRelease);
+  store_setting(config::kLinkResourceType, "west", "source", "a:9092");
+  run_upkeep();
+  EXPECT_EQ(own_level(), 9);
+}
+
+TEST_F(OwnState, AStoredLevelWaitsForWhatWouldChangeItsMeaning) {
+  store_level(4);
+  store_setting(4, "", "moldau.min.insync.racks", "2");
+  EXPECT_TRUE(controller_.tick(context()).note.contains("broker all would begin to count"));
+  store_setting(4, "", "log.retention.ms", "1000");
+  EXPECT_EQ(controller_.tick(context()).note, "") << "it is logged once";
+  store_setting(4, "", "moldau.min.insync.racks", "1");
+  store_setting(2, "theirs", "remote.storage.enable", "true");
+  EXPECT_TRUE(controller_.tick(context()).note.contains("Apache Kafka's tiered storage"));
+  store_level(5);
+  run_upkeep();
+  EXPECT_EQ(own_level(), 9) << "from level 5 on the tiered topic is ours";
+}
+
+class OldMetadataVersion : public OwnState {
+ protected:
+  OldMetadataVersion() : OwnState(settings(), 14) {}
+};
+
+TEST_F(OldMetadataVersion, TakesANewLinkOnlyIfNoVoterCanBeKafka) {
+  controller_.set_voters({BrokerId(100), BrokerId(101)}, 0);
+  EXPECT_FALSE(set_link("a:9092"));
+  store_setting(config::kLinkResourceType, "west", "source", "a:9092");
+  EXPECT_TRUE(set_link("b:9092")) << "a stored link goes on";
+  run_upkeep();
   EXPECT_EQ(own_level(), 0);
-  ASSERT_TRUE(broker_joins(2, Runs::kFourthRelease));
-  EXPECT_TRUE(create_checked("a").contains("Broker 2 only supports versions 0-3"));
-}
-
-TEST_F(OwnState, OfSchemasAndOfLinksComeAndGoInAnyOrder) {
-  start_broker(1);
-  ASSERT_TRUE(set_link("a:9092"));
-  ASSERT_EQ(create_checked("a"), "");
-  EXPECT_EQ(own_level(), 4);
   ASSERT_TRUE(set_link(std::nullopt));
-  EXPECT_EQ(own_level(), 4);
-  ASSERT_TRUE(set_link("a:9092"));
-  delete_named("a");
-  EXPECT_EQ(own_level(), 3);
+  ASSERT_EQ(update(9, 1), "");
+  EXPECT_TRUE(set_link("a:9092"));
+  ASSERT_EQ(update(0, 3), "");
+  controller_.set_voters({BrokerId(100)}, 0);
+  EXPECT_TRUE(set_link("a:9092"));
+  EXPECT_EQ(own_level(), 9);
 }
 
 class OwnTier : public OwnState {
@@ -171,11 +263,11 @@ class OwnTier : public OwnState {
   }
 };
 
-TEST_F(OwnTier, KeepsOutTheReleasesThatWouldLoseIt) {
+TEST_F(OwnTier, KeepsKafkaOut) {
   start_broker(1);
   ASSERT_EQ(create_tiered("a"), "");
-  EXPECT_EQ(own_level(), 7);
-  EXPECT_FALSE(broker_joins(2, Runs::kFourthRelease));
+  EXPECT_EQ(own_level(), 9);
+  EXPECT_FALSE(broker_joins(2, Runs::kKafka));
   EXPECT_TRUE(update(0, 3).contains("The topic a is tiered"));
   ASSERT_EQ(set_store("one"), "");
   EXPECT_TRUE(set_store("two").contains("has a store already"));
@@ -183,9 +275,9 @@ TEST_F(OwnTier, KeepsOutTheReleasesThatWouldLoseIt) {
   EXPECT_TRUE(update(0, 3).contains("moldau.tier.id"));
   ASSERT_EQ(set_store(std::nullopt), "");
   ASSERT_EQ(update(0, 3), "");
-  ASSERT_TRUE(broker_joins(2, Runs::kFourthRelease));
-  EXPECT_TRUE(create_tiered("a").contains("needs moldau.version 5"));
-  EXPECT_TRUE(set_store("one").contains("needs moldau.version 5"));
+  ASSERT_TRUE(broker_joins(2, Runs::kKafka));
+  EXPECT_TRUE(create_tiered("a").contains("needs moldau.version 9"));
+  EXPECT_TRUE(set_store("one").contains("needs moldau.version 9"));
 }
 
 // Guards: tier
@@ -205,16 +297,12 @@ TEST_F(OwnTier, StoresAnEraOnlyForABrokerThatHasSeenTheLast) {
   const config::Era copy{.first_epoch = base::LeaderEpoch(500), .step = 2, .is_copy = true};
   ASSERT_EQ(change("", first), ErrorCode::kNone);
   EXPECT_EQ(change("", copy), ErrorCode::kInvalidUpdateVersion);
-  ASSERT_EQ(update(5, 2), "");
   EXPECT_EQ(change(first.to_string(), first), ErrorCode::kNone);
-  EXPECT_EQ(own_level(), 5);
   EXPECT_EQ(metadata::era_of(controller_.image()), first);
 
   ASSERT_EQ(change(first.to_string(), copy), ErrorCode::kNone);
-  EXPECT_EQ(own_level(), 6);
   EXPECT_EQ(controller_.image().topic("a")->partitions.find(base::PartitionIndex(0))->leader_epoch,
             copy.first_epoch);
-  EXPECT_TRUE(update(5, 2).contains("--take-over"));
   delete_named("a");
   ASSERT_EQ(update(0, 3), "");
   EXPECT_FALSE(metadata::era_of(controller_.image()));
@@ -228,7 +316,7 @@ TEST_F(OwnTier, NeverAdoptsATopicOfKafkasTier) {
                                         .name = "remote.storage.enable",
                                         .value = "true"},
            .version = 0}});
-  for (const std::string& error : {create_tiered("ours"), set_store("one"), update(5, 1)}) {
+  for (const std::string& error : {create_tiered("ours"), set_store("one"), update(9, 1)}) {
     EXPECT_TRUE(error.contains("theirs is in Apache Kafka's tiered storage")) << error;
   }
   EXPECT_EQ(own_level(), 0);
@@ -237,9 +325,9 @@ TEST_F(OwnTier, NeverAdoptsATopicOfKafkasTier) {
 TEST_F(OwnState, IsRefusedBesideKafka) {
   start_broker(1);
   ASSERT_TRUE(broker_joins(2, Runs::kKafka));
-  EXPECT_TRUE(create_table("t").contains("which node 2 lacks"));
+  EXPECT_TRUE(create_table("t").contains("Node 2 runs Apache Kafka"));
   EXPECT_FALSE(set_link("a:9092"));
-  EXPECT_TRUE(update(1, 1).contains("Broker 2 does not support"));
+  EXPECT_TRUE(update(9, 1).contains("Broker 2 does not support"));
 }
 
 TEST_F(OwnState, OfALoneNodeRaisesTheLevelWithTheSecond) {
@@ -247,27 +335,10 @@ TEST_F(OwnState, OfALoneNodeRaisesTheLevelWithTheSecond) {
   start_broker(100);
   ASSERT_EQ(create_table("t"), "");
   EXPECT_FALSE(broker_joins(2, Runs::kKafka));
+  run_upkeep();
   EXPECT_EQ(own_level(), 0);
   start_broker(2);
-  EXPECT_EQ(own_level(), 1);
-}
-
-TEST_F(OwnState, OfAnUpgradedClusterWaitsForTheCommand) {
-  ASSERT_TRUE(controller_joins(100, Runs::kFirstRelease));
-  for (int start = 0; start < 2; ++start) ASSERT_TRUE(controller_joins(100, Runs::kThis));
-  start_broker(1);
-  ASSERT_TRUE(set_link("a:9092"));
-  EXPECT_TRUE(broker_joins(2, Runs::kFirstRelease));
-  EXPECT_NE(update(1, 1), "");
-  EXPECT_TRUE(broker_joins(2, Runs::kThis));
-  EXPECT_EQ(own_level(), 0);
-  EXPECT_EQ(update(1, 1), "");
-  EXPECT_EQ(own_level(), 1);
-  // From here on it is like a new cluster.
-  ASSERT_TRUE(set_link(std::nullopt));
-  EXPECT_EQ(own_level(), 0);
-  ASSERT_EQ(create_table("t"), "");
-  EXPECT_EQ(own_level(), 1);
+  EXPECT_EQ(own_level(), 9);
 }
 
 TEST_F(OwnState, IsListedByASafeDowngradeAndDeletedByAnUnsafeOne) {
@@ -276,34 +347,11 @@ TEST_F(OwnState, IsListedByASafeDowngradeAndDeletedByAnUnsafeOne) {
   ASSERT_EQ(create_table("t"), "");
   ASSERT_TRUE(set_link("a:9092"));
   EXPECT_TRUE(update(0, 2).ends_with("deletes: moldau.lookup of topic t; the link west."));
-  EXPECT_EQ(own_level(), 3);
+  EXPECT_EQ(own_level(), 9);
   EXPECT_EQ(update(0, 3), "");
   EXPECT_EQ(own_level(), 0);
   EXPECT_EQ(controller_.image().configs(metadata::ResourceType::kTopic, "t").size(), 1U);
   EXPECT_TRUE(broker_joins(3, Runs::kKafka));
-}
-
-TEST_F(OwnState, OfLinksRaisesALoneNodeAndFallsBackToWhatIsLeft) {
-  ASSERT_TRUE(controller_joins(100, Runs::kThis));
-  start_broker(100);
-  ASSERT_EQ(create_table("t"), "");
-  ASSERT_TRUE(set_link("a:9092"));
-  EXPECT_EQ(own_level(), 3);
-  EXPECT_FALSE(broker_joins(2, Runs::kThirdRelease));
-  ASSERT_TRUE(set_link(std::nullopt));
-  EXPECT_EQ(own_level(), 0);
-}
-
-TEST_F(OwnState, OfLinksFromAnEarlierReleaseWaitsForTheCommand) {
-  start_broker(1);
-  ASSERT_TRUE(broker_joins(2, Runs::kThirdRelease));
-  ASSERT_TRUE(set_link("a:9092"));
-  EXPECT_NE(update(3, 1), "");
-  ASSERT_TRUE(broker_joins(2, Runs::kThis));
-  delete_mirrored({"t"});
-  EXPECT_EQ(own_level(), 1);
-  EXPECT_EQ(update(3, 1), "");
-  EXPECT_EQ(own_level(), 3);
 }
 
 TEST_F(OwnState, OfDeletedTopicsDoesNotStandInTheWayOfADowngrade) {
@@ -315,14 +363,6 @@ TEST_F(OwnState, OfDeletedTopicsDoesNotStandInTheWayOfADowngrade) {
   ASSERT_TRUE(set_link(std::nullopt));
   EXPECT_EQ(update(0, 2), "");
   EXPECT_TRUE(controller_.image().configs(metadata::ResourceType{kType}, "t").empty());
-}
-
-TEST_F(OwnState, OfLinksStaysAtALevelThatWasLowered) {
-  start_broker(1);
-  ASSERT_TRUE(set_link("a:9092"));
-  EXPECT_EQ(update(2, 2), "");
-  ASSERT_TRUE(set_link("b:9092"));
-  EXPECT_EQ(own_level(), 2);
 }
 
 TEST_F(OwnState, OfAMirrorIsNotDeletedByAnyDowngrade) {

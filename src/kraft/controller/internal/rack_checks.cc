@@ -4,10 +4,8 @@
 #include <utility>
 #include <variant>
 
-#include "base/assert.h"
 #include "config/rack_settings.h"
-#include "metadata/kafka_tier.h"
-#include "metadata/moldau_version.h"
+#include "controller/internal/own_state.h"
 
 namespace moldau::controller {
 namespace {
@@ -72,15 +70,15 @@ std::string why_not_raised(const metadata::Image& before, const metadata::Image&
       "of their own.");
 }
 
-// Why the cluster cannot go to the level of rack rules, for a first rule of `holder`.
+// Why the cluster cannot have a first rule, which `holder` would store.
 std::string why_no_first_rule(const View& view, std::string_view holder) {
-  const std::string needs = "More than one rack or region for a commit needs ";
+  const std::string rule = "More than one rack or region for a commit";
   if (!view.image().elr_enabled()) {
-    return needs + "eligible leader replicas. Run moldau cluster features upgrade " +
+    return rule + " needs eligible leader replicas. Run moldau cluster features upgrade " +
            std::string(metadata::kElrFeature) + "=1 first.";
   }
-  const std::string why = why_level_is_barred(view, metadata::kRackRulesLevel, "0.15.0", holder);
-  return why.empty() ? why : needs + why;
+  if (metadata::rack_rules_count(view.image())) return {};
+  return check_level_for(view, rule, holder).message.value_or("");
 }
 
 ApiError refusal_if(std::string why, wire::ErrorCode code) {
@@ -88,58 +86,7 @@ ApiError refusal_if(std::string why, wire::ErrorCode code) {
   return {.code = code, .message = std::move(why)};
 }
 
-// Empty for a resource whose minimum of racks does not count.
-std::string_view holder_name(const metadata::ConfigResource& resource) {
-  if (resource.type == metadata::ResourceType::kTopic) return resource.name;
-  return resource.type == metadata::ResourceType::kBroker && resource.name.empty() ? "broker all"
-                                                                                   : "";
-}
-
 }  // namespace
-
-std::string first_of_names(const std::vector<std::string_view>& names) {
-  constexpr std::size_t kNamedMax = 20;
-  std::string text;
-  for (std::size_t i = 0; i < std::min(names.size(), kNamedMax); ++i) {
-    text.append(i == 0 ? "" : ", ").append(names[i]);
-  }
-  if (names.size() <= kNamedMax) return text;
-  return text + " and " + std::to_string(names.size() - kNamedMax) + " more";
-}
-
-std::string why_level_is_barred(const View& view, std::int16_t level, std::string_view release,
-                                std::string_view holder) {
-  ASSERT(level >= metadata::kRackRulesLevel);
-  const metadata::Image& image = view.image();
-  if (image.feature_level(metadata::kMoldauVersionFeature) >= level) return {};
-  const std::string named = "moldau.version " + std::to_string(level);
-  if (auto why = reason_not_supported(view, metadata::kMoldauVersionFeature, level)) {
-    if (why->ends_with('.')) why->pop_back();
-    return named + ": " + *why + ". Every node must run release " + std::string(release) +
-           " or later.";
-  }
-  if (const auto topic = metadata::any_tiered_topic(image);
-      topic && !metadata::has_own_tier(image)) {
-    return named + ", but the topic " + *topic +
-           " is in Apache Kafka's tiered storage. Copy such topics with moldau link and delete "
-           "them first.";
-  }
-  const std::string holders = metadata::rack_rules_count(image) ? "" : holders_of_rack_rules(image);
-  if (holders.empty() || holders == holder) return {};
-  return named + ", at which the values that an older release has stored for " + holders +
-         " would begin to count: a minimum of racks or regions. Unset them, or run moldau cluster "
-         "features upgrade moldau.version=8 first.";
-}
-
-std::string holders_of_rack_rules(const metadata::Image& image) {
-  std::vector<std::string_view> names;
-  for (const auto& [resource, values] : image.configs()) {
-    const std::string_view name = holder_name(resource);
-    if (!name.empty() && metadata::stored_minimum(*values, {}).has_rack_rule())
-      names.push_back(name);
-  }
-  return first_of_names(names);
-}
 
 ApiError check_racks(const View& view, std::string_view topic, const metadata::Minimum& minimum,
                      std::span<const base::BrokerId> replicas) {
@@ -189,7 +136,7 @@ void cap_inherited_minimum(const View& view, std::size_t replicas, config::Value
 ApiError check_changed_minimums(const View& view, const metadata::ConfigResource& resource,
                                 std::span<const metadata::Record> records,
                                 metadata::Image& accepted) {
-  const std::string_view holder = holder_name(resource);
+  const std::string_view holder = metadata::rack_rule_holder(resource);
   bool changes = false;
   bool sets_rule = false;
   for (const metadata::Record& record : records) {
@@ -201,9 +148,9 @@ ApiError check_changed_minimums(const View& view, const metadata::ConfigResource
   if (!changes) return {};
   metadata::Image after = image_after(accepted, records);
   std::string why = sets_rule ? why_no_first_rule(view, holder) : "";
-  // An older release's value, which does not count, is in nobody's way.
+  // An unchecked value, which does not count, is in nobody's way.
   const bool counts = sets_rule || metadata::rack_rules_count(view.image()) ||
-                      holders_of_rack_rules(view.image()).empty();
+                      metadata::holders_of_rack_rules(view.image()).empty();
   if (why.empty() && counts)
     why = why_not_raised(view.image(), after, view.image().topic(resource.name));
   if (why.empty()) accepted = std::move(after);
@@ -215,15 +162,15 @@ ApiError check_levels_for_racks(const View& view, std::span<const metadata::Reco
   const metadata::Image after = image_after(view.image(), records);
   const bool counted = metadata::rack_rules_count(view.image());
   const bool counts = metadata::rack_rules_count(after);
-  const std::string holders = counted || counts ? holders_of_rack_rules(after) : "";
-  if (holders.empty()) return {};
+  const std::string holders = first_of_names(metadata::holders_of_rack_rules(after));
+  if (holders.empty() || (!counted && !counts)) return {};
   if (counts && after.elr_enabled()) {
     return refusal_if(why_not_raised(view.image(), after, nullptr), kCode);
   }
   return {.code = kCode,
           .message = "moldau.min.insync.racks or moldau.min.insync.regions is above 1 for " +
                      holders +
-                     ". That needs moldau.version 8 and eligible leader replicas. Unset those "
+                     ". That needs moldau.version 9 and eligible leader replicas. Unset those "
                      "settings first."};
 }
 

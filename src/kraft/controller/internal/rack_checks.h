@@ -12,19 +12,6 @@
 
 namespace moldau::controller {
 
-// Returns a list for an error message, which has the first names and counts the others.
-[[nodiscard]] std::string first_of_names(const std::vector<std::string_view>& names);
-
-// Returns why the controller must not raise moldau.version to `level`, at which minimums of racks
-// count, as the words that follow "needs". It is empty if it may. `release` is the first with that
-// level. `holder` names a resource whose stored minimum has just been checked, if there is one.
-[[nodiscard]] std::string why_level_is_barred(const View& view, std::int16_t level,
-                                              std::string_view release, std::string_view holder);
-
-// Returns a list, for an error message, of the topics that store a minimum of racks or regions
-// above 1. It has "broker all" if the cluster's default does, and is empty if nothing does.
-[[nodiscard]] std::string holders_of_rack_rules(const metadata::Image& image);
-
 // Returns an error if these replicas of a partition are in too few racks or regions.
 [[nodiscard]] ApiError check_racks(const View& view, std::string_view topic,
                                    const metadata::Minimum& minimum,

@@ -1,5 +1,4 @@
 // Minimums of racks and regions: eligible leaders, moves, refusals, new topics and the level.
-#include "config/link_settings.h"
 #include "controller/batches.h"
 #include "controller/broker_defaults.h"
 #include "controller/internal/replicated_fixture.h"
@@ -56,11 +55,11 @@ class RackRules : public ReplicatedTest {
         wire::tag_content(serve(request).unknown_tags, wire::kRefusalReasonTag).text());
   }
 
-  wire::BrokerRegistrationRequest older_release(int id) {
+  wire::BrokerRegistrationRequest of_kafka(int id) {
     auto request = registration(id);
-    for (auto& feature : request.features) {
-      if (feature.name == metadata::kMoldauVersionFeature) feature.max_supported_version = 7;
-    }
+    std::erase_if(request.features, [](const auto& feature) {
+      return feature.name == metadata::kMoldauVersionFeature;
+    });
     return request;
   }
   void store_unchecked(std::int8_t type, const std::string& name, const std::string& key,
@@ -221,41 +220,26 @@ TEST_F(RackRules, InternalTopicsFollowTheClusterAndMayBeLowered) {
   }
 }
 
-TEST_F(RackRules, TheLevelFallsToWhatTheOtherStateNeeds) {
-  const auto level_after_a_rule = [&] {
-    EXPECT_EQ(put("", kRacks, "2"), "");
-    EXPECT_EQ(level(), 8);
-    EXPECT_EQ(register_in(4, "us/b"), "");  // at another address, which matters only to a tier
-    EXPECT_EQ(put("", kRacks, "1"), "");
-    return level();
-  };
-  EXPECT_EQ(level_after_a_rule(), 0);
-  ASSERT_EQ(put("t", "moldau.leader.racks", "eu"), "");
-  EXPECT_EQ(level_after_a_rule(), 1);
-  store_unchecked(config::kLinkResourceType, "link", "source", "there:9092");
-  EXPECT_EQ(level_after_a_rule(), 3);
-  ASSERT_EQ(put("t", "moldau.schema.value", "id"), "");
-  EXPECT_EQ(level_after_a_rule(), 4);
-  ASSERT_EQ(put("", "moldau.tier.id", "store"), "");
-  EXPECT_EQ(level_after_a_rule(), 7);
-}
-
-TEST_F(RackRules, TheLevelStaysWhileATopicHasARule) {
+TEST_F(RackRules, TheLevelsStayWhileARuleIsStored) {
   ASSERT_EQ(create_error("strict", 1, 3, {{kRacks, "2"}}), "NONE: ");
-  for (const char* value : {"2", "1"}) ASSERT_EQ(put("", kRacks, value), "");
-  EXPECT_EQ(level(), 8);
+  ASSERT_EQ(put("", kRacks, "2"), "");
+  EXPECT_EQ(level(), 9);
   EXPECT_FALSE(metadata::may_have_store(controller_.image()));
-  EXPECT_EQ(set_feature(metadata::kMoldauVersionFeature, 7), ErrorCode::kInvalidUpdateVersion);
   EXPECT_EQ(set_feature(metadata::kElrFeature, 0), ErrorCode::kInvalidUpdateVersion);
-  EXPECT_EQ(serve(older_release(6)).error_code, ErrorCode::kUnsupportedVersion);
-  serve(wire::DeleteTopicsRequest{.topic_names = {base::TopicName("strict")}});
-  EXPECT_EQ(level(), 0);
+  EXPECT_EQ(serve(of_kafka(6)).error_code, ErrorCode::kUnsupportedVersion);
+  const wire::UpdateFeaturesRequest unsafe{
+      .feature_updates = {
+          {.feature = "moldau.version", .max_version_level = 0, .upgrade_type = 3}}};
+  EXPECT_TRUE(serve(unsafe).error_message.value_or("").contains("above 1 for broker all."));
+  ASSERT_EQ(put("", kRacks, "1"), "");
+  EXPECT_EQ(serve(unsafe).error_code, kFine);
+  EXPECT_EQ(in_force("strict"), std::pair(1, 1));
 }
 
 TEST_F(RackRules, ARuleNeedsEligibleLeadersAndEveryNode) {
-  ASSERT_EQ(serve(older_release(6)).error_code, kFine);
-  EXPECT_TRUE(put("", kRacks, "2").contains("Broker 6 only supports"));
-  EXPECT_TRUE(create_error("strict", 1, 3, {{kRacks, "2"}}).contains("moldau.version 8"));
+  ASSERT_EQ(serve(of_kafka(6)).error_code, kFine);
+  EXPECT_TRUE(put("", kRacks, "2").contains("Node 6 runs Apache Kafka"));
+  EXPECT_TRUE(create_error("strict", 1, 3, {{kRacks, "2"}}).contains("moldau.version 9"));
   EXPECT_EQ(put("", kRacks, "1") + put("", "min.insync.racks", "2") + put("", "moldau.x", "2"), "");
   EXPECT_EQ(set_config(kRacks, "2", kBroker, "1"), kFine);
   EXPECT_EQ(level(), 0);
@@ -263,17 +247,17 @@ TEST_F(RackRules, ARuleNeedsEligibleLeadersAndEveryNode) {
   EXPECT_TRUE(put("t", kRacks, "2").contains("eligible leader replicas"));
 }
 
-TEST_F(RackRules, AnOlderReleasesValueCountsOnlyAfterItIsChecked) {
+TEST_F(RackRules, AnUncheckedValueCountsOnlyAfterItIsChecked) {
   store_unchecked(std::to_underlying(kBroker), "", kRacks, "2");
   store_unchecked(std::to_underlying(kBroker), "", kRegions, "many");
   ASSERT_EQ(create_error("single", 1, 1), "NONE: ");
   EXPECT_EQ(in_force("t"), std::pair(1, 1));
   EXPECT_TRUE(put("t", kRegions, "2").contains("stored for broker all would begin to count"));
   EXPECT_NE(put("", kRacks, "2"), "");
-  EXPECT_NE(set_feature(metadata::kMoldauVersionFeature, 8), kFine);
+  EXPECT_NE(set_feature(metadata::kMoldauVersionFeature, 9), kFine);
   ASSERT_EQ(put("single", kRacks, "1"), "");
   const int before = epoch();
-  ASSERT_EQ(set_feature(metadata::kMoldauVersionFeature, 8), kFine);
+  ASSERT_EQ(set_feature(metadata::kMoldauVersionFeature, 9), kFine);
   EXPECT_EQ(in_force("t"), std::pair(2, 1));
   EXPECT_EQ(epoch(), before + 1);
 }

@@ -13,7 +13,7 @@ namespace {
 
 ApiError keeps_nodes_compatible(const View& view, const TopicProposal& change) {
   if (change.kind == TopicProposal::Kind::kGrow) return {};
-  return check_own_keys(view, change.after.settings);
+  return check_own_keys(view, metadata::ResourceType::kTopic, change.after.settings);
 }
 
 ApiError keeps_reserved_topic(const View& view, const TopicProposal& change) {

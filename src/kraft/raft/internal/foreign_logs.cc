@@ -159,7 +159,7 @@ bool Raft::reject_foreign(const input::PeerRequest& input) {
                  "--cluster-id alone. Never format a new disk with --standalone";
   }
   Response response = rejection_of(input.request);
-  // Releases up to 0.7.0 send no history with a fetch, and expect no leader in a rejection.
+  // The leader names itself only to a sender whose history it has compared.
   if (auto* fetch = std::get_if<FetchResponse>(&response);
       fetch != nullptr && role() == Role::kLeader && !sender->history.empty()) {
     fetch->view.leader = options_.self.id;
@@ -202,7 +202,7 @@ bool Raft::reject_foreign(base::BrokerId from, const Response& response) {
   }
   if (auto* follower = std::get_if<internal::Follower>(&state_);
       follower != nullptr && follower->leader == from) {
-    // Releases up to 0.7.0 tell their history only with a snapshot, so no other voter would.
+    // The leader's snapshot must not replace committed metadata that conflicts with it.
     if (fetch != nullptr && fetch->snapshot && conflict && !keeps_committed(*conflict)) return true;
     leader_does_not_listen(*follower);
   }

@@ -151,7 +151,7 @@ Raft::NextVoters Raft::next_voters(const VoterChangeRequest& request) const {
     if (request.needs_lineage && !fetches(key)->sends_lineage) {
       return no_change(ErrorCode::kInvalidRequest,
                        "The cluster has finalized moldau.version, which " + node_text(key.id) +
-                           " lacks. Run Moldau 0.2.0 or later there.");
+                           " lacks. Run Moldau there.");
     }
   } else if (!next.is_voter(key)) {
     return no_change(ErrorCode::kVoterNotFound, key.to_string() + " is not a voter.");
