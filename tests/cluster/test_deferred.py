@@ -74,7 +74,7 @@ def test_by_default_writes_are_deferred_only_while_kafka_is_barred(folder):
 
         cluster.create_topic("t", 1)
         expect_no_deferral()
-        cluster.run("cluster", "features", "upgrade", "moldau.version=1")
+        cluster.run("cluster", "features", "upgrade", "moldau.version=9")
         write_until_deferred(cluster, values)
         cluster.run("cluster", "features", "downgrade", "moldau.version=0")
         cluster.create_topic("after-the-downgrade", 1)

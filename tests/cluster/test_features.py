@@ -5,6 +5,12 @@ from tests.lib.harness import Cluster, expect
 NAMES = ("group.version", "transaction.version")
 
 
+def wait_for_level(cluster, wanted, feature="moldau.version"):
+    cluster.wait(f"{feature} is {wanted}", lambda: [wanted] == [
+        each["finalized"] for each in cluster.query("cluster", "features")
+        if each["feature"] == feature])
+
+
 def test_levels_are_raised_only_when_all_is_in_order(folder):
     with Cluster(folder, roles=1, start=False) as cluster:
         cluster[1].format(*(word for name in NAMES for word in ("--feature", f"{name}=0")))
@@ -54,31 +60,29 @@ def test_a_running_controller_registers_again(folder):
 
 def test_a_forwarded_request_raises_kraft_version_and_another_level(folder):
     with Cluster(folder, ["controller", "broker"]) as cluster:
-        cluster.run("cluster", "features", "upgrade", "kraft.version=1", "moldau.version=1")
-        cluster.wait("both levels are raised", lambda: {"kraft.version", "moldau.version"} <= {
-            each["feature"] for each in cluster.query("cluster", "features")
-            if each["finalized"] == 1})
+        cluster.run("cluster", "features", "upgrade", "kraft.version=1", "moldau.version=9")
+        wait_for_level(cluster, 1, "kraft.version")
+        wait_for_level(cluster, 9)
 
 
-def test_moldau_version_follows_the_state_that_kafka_would_drop(folder):
+def test_state_that_kafka_would_drop_raises_moldau_version(folder):
     with Cluster(folder, ["controller", "broker"]) as cluster:
-        def expect_level(wanted):
-            cluster.wait(f"moldau.version is {wanted}", lambda: [wanted] == [
-                each["finalized"] for each in cluster.query("cluster", "features")
-                if each["feature"] == "moldau.version"])
-
-        expect_level(0)
+        wait_for_level(cluster, 0)
         cluster.create_topic("users", 1, "--config", "cleanup.policy=compact")
-        lookups = ("config", "set", "topic", "users", "moldau.lookup=true")
-        cluster.run(*lookups)
-        expect_level(1)
+        cluster.run("config", "set", "topic", "users", "moldau.lookup=true")
+        wait_for_level(cluster, 9)
         downgrade = ("cluster", "features", "downgrade", "moldau.version=0")
-        for flags, status, level in (((), 1, 1), (("--unsafe", "--dry-run"), 0, 1),
+        for flags, status, level in (((), 1, 9), (("--unsafe", "--dry-run"), 0, 9),
                                      (("--unsafe",), 0, 0)):
             said = cluster.run(*downgrade, *flags, status=status).stderr
             expect("deletes: moldau.lookup of topic users" in said, said)
-            expect_level(level)
-        cluster.run(*lookups)
-        expect_level(1)
-        cluster.run("topic", "delete", "users")
-        expect_level(0)
+            wait_for_level(cluster, level)
+
+
+def test_a_stored_moldau_version_below_9_is_raised_and_cannot_be_set(folder):
+    with Cluster(folder, roles=1, start=False) as cluster:
+        cluster[1].format("--feature", "moldau.version=3")
+        cluster.start()
+        wait_for_level(cluster, 9)
+        said = cluster.run("cluster", "features", "downgrade", "moldau.version=3", status=1).stderr
+        expect("moldau.version is 0 or 9" in said, said)

@@ -129,8 +129,8 @@ def test_a_bad_record_is_named_and_nothing_of_its_batch_is_stored(folder):
     with registry_cluster(folder) as cluster:
         for check in (check_ids, check_bytes, check_naming, check_erasure):
             check(cluster, cluster[1])
-        error = cluster.run("cluster", "features", "downgrade", "moldau.version=3", status=1).stderr
-        expect("need moldau.version 4: a, b, bets, ids" in error, error)
+        error = cluster.run("cluster", "features", "downgrade", "moldau.version=0", status=1).stderr
+        expect("deletes: moldau.schema." in error and " of topic bets" in error, error)
 
 
 def test_a_costly_check_leaves_the_loop_and_has_a_limit(folder):

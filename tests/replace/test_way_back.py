@@ -37,7 +37,7 @@ def fill(cluster, topic, *settings):
 
 def use_lookups(cluster):
     fill(cluster, "kept", "moldau.lookup=true", "cleanup.policy=compact")
-    cluster.wait("the level is raised", lambda: level(cluster) == 1)
+    cluster.wait("the level is raised", lambda: level(cluster) == 9)
 
 
 def lower(cluster):
@@ -106,7 +106,7 @@ def test_kafka_starts_on_controllers_that_have_caught_up_or_are_empty(folder):
 
 @thorough
 def test_a_restart_makes_up_for_a_missing_snapshot(folder):
-    """Releases up to 0.16.1 write none when the level falls."""
+    """A node that is killed right after the downgrade has none."""
     with moldau_nodes(folder, COMBINED, "broker") as cluster:
         cluster.start()
         use_lookups(cluster)
@@ -126,13 +126,13 @@ def hand_over(cluster):
     expect_records_from_kafka(cluster)
 
 
-def there_and_back(folder, feature, raised, **settings):
+def there_and_back(folder, feature, **settings):
     """`feature` fills the topic `kept` up to its yield, and then does what the manual demands."""
     with moldau_nodes(folder, COMBINED, "broker", **settings) as cluster:
         cluster.start()
         steps = feature(cluster)
         next(steps)
-        cluster.wait(f"the level is {raised}", lambda: level(cluster) == raised)
+        cluster.wait("the level is raised", lambda: level(cluster) == 9)
         next(steps, None)
         lower(cluster)
         hand_over(cluster)
@@ -146,7 +146,7 @@ def test_after_a_fork(folder):
         cluster.wait_for_full_isr("kept")
         yield
 
-    there_and_back(folder, feature, 1)
+    there_and_back(folder, feature)
 
 
 @thorough
@@ -156,7 +156,7 @@ def test_after_residency(folder):
         fill(cluster, "kept", "moldau.residency=eu")
         yield
 
-    there_and_back(folder, feature, 1)
+    there_and_back(folder, feature)
 
 
 def wait_for_copy(cluster):
@@ -182,7 +182,7 @@ def test_after_a_link(folder):
             cluster.run("topic", "delete", "gone")
         yield
 
-    there_and_back(folder, feature, 3)
+    there_and_back(folder, feature)
 
 
 @thorough
@@ -197,7 +197,7 @@ def test_after_a_merge(folder):
             wait_for_copy(cluster)
         yield
 
-    there_and_back(folder, feature, 3)
+    there_and_back(folder, feature)
 
 
 @thorough
@@ -220,10 +220,9 @@ def test_after_encrypted_credentials(folder):
             mirror_and_promote(cluster, source, "--source", users, "--source-sasl-user", "ann",
                                "--source-sasl-mechanism", "PLAIN",
                                "--source-sasl-password-file", password)
-        cluster.run("cluster", "features", "downgrade", "moldau.version=2")
         yield
 
-    there_and_back(folder, feature, 2, **{"moldau.links.key.file": keys})
+    there_and_back(folder, feature, **{"moldau.links.key.file": keys})
 
 
 @thorough
@@ -233,7 +232,7 @@ def test_after_schema_checks(folder):
         cluster.run("config", "set", "topic", "kept", "moldau.schema.value=id")
         yield
 
-    there_and_back(folder, feature, 4)
+    there_and_back(folder, feature)
 
 
 @thorough
@@ -253,7 +252,7 @@ def test_after_tiered_storage(folder):
         cluster.run("config", "unset", "broker", "all", "moldau.tier.id")
         cluster.wait_for_full_isr("kept")
 
-    there_and_back(folder, feature, 7,
+    there_and_back(folder, feature,
                    **{TIER: "true", "moldau.tier.url": f"file://{folder / 'store'}"})
 
 
@@ -266,4 +265,4 @@ def test_after_a_minimum_of_racks(folder):
         cluster.run("config", "unset", "broker", "all", "moldau.min.insync.racks")
         cluster.run("config", "unset", "topic", "kept", "moldau.min.insync.racks")
 
-    there_and_back(folder, feature, 8)
+    there_and_back(folder, feature)

@@ -165,8 +165,8 @@ def change_schemas(cluster):
 
 
 def change_nodes(cluster):
-    cluster.run("cluster", "features", "upgrade", "moldau.version=2")
-    yield "UpdateFeatures", "set feature moldau.version to level 2"
+    cluster.run("cluster", "features", "upgrade", "moldau.version=9")
+    yield "UpdateFeatures", "set feature moldau.version to level 9"
     second = cluster.add_node()
     second.format("--no-initial-controllers")
     cluster.start(second)

@@ -206,10 +206,6 @@ def test_the_credentials_of_links_are_encrypted(folder):
             return any(MARK.encode() in path.read_bytes()
                        for path in (east[1].data / "__cluster_metadata-0").iterdir())
 
-        def level():
-            return next(each["finalized"] for each in east.query("cluster", "features")
-                        if each["feature"] == "moldau.version")
-
         def restart():
             east[1].stop()
             east.start()
@@ -227,10 +223,7 @@ def test_the_credentials_of_links_are_encrypted(folder):
         east.run(*create)
         expect_copying()
         before = east.link("west")["security"]
-        expect(level() == 3, level())
-        east.run("cluster", "features", "downgrade", "moldau.version=2")
-        expect("encrypted with key" in before and level() == 2 and not is_stored(), before)
-        east.refuses("moldau link decrypt", "cluster", "features", "downgrade", "moldau.version=1")
+        expect("encrypted with key" in before and not is_stored(), before)
 
         keys.write_text(second)
         restart()
@@ -246,10 +239,10 @@ def test_the_credentials_of_links_are_encrypted(folder):
         expect(east.link("west")["security"] != before and not is_stored(), "it has the old key")
 
         east.run("link", "decrypt", "west")
-        expect(is_stored() and level() == 0, level())
+        expect(is_stored(), "the password is still encrypted")
         restart()
         expect_copying()
         expect("run: moldau link encrypt west" in east[1].log.read_text(), "it does not warn")
         east.run("link", "encrypt", "west")
-        expect(level() == 2, level())
+        expect("encrypted with key" in east.link("west")["security"], "it is not encrypted")
         expect_hidden({"the log": east[1].log.read_text()}, first.strip(), second.strip())

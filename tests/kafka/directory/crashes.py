@@ -65,7 +65,7 @@ def killed_then_refused(place):
         return {path.name: path.read_bytes() for path in place.segment().parent.iterdir()}
 
     place.start("moldau")
-    place.command([place.moldau, "cluster", "features", "upgrade", "moldau.version=1",
+    place.command([place.moldau, "cluster", "features", "upgrade", "moldau.version=9",
                    "--bootstrap", f"127.0.0.1:{place.port}"])
     write_to_journal(place)  # So small a segment defers nothing, and the cut is certain.
     place.write(1)
