@@ -13,11 +13,11 @@
 #include "sim/scenario/workload.h"
 #include "wire/fetch_request.h"
 #include "wire/fetch_response.h"
+#include "wire/special_values.h"
 
 namespace moldau::sim {
 namespace {
 
-constexpr std::int16_t kRackFetchVersion = 12;  // the last one that names topics
 constexpr int kFetchesInOneRack = 30;
 constexpr base::Duration kRackFetchPause = std::chrono::milliseconds(50);
 
@@ -81,7 +81,7 @@ rt::Task<> Workload::read_in_rack(client::Cluster* cluster, base::TopicPartition
     request.topics.front().partitions.push_back(
         {.partition = partition.partition, .fetch_offset = next, .partition_max_bytes = 100'000});
     auto response = co_await cluster->call_broker<wire::FetchResponse>(broker, std::move(request),
-                                                                       kRackFetchVersion);
+                                                                       wire::kFetchByNameVersion);
     if (!response || response->responses.empty()) co_return;
     auto& data = response->responses.front().partitions.at(0);
     if (data.error_code != wire::ErrorCode::kNone) co_return;

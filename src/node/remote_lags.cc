@@ -6,46 +6,30 @@
 #include <set>
 #include <utility>
 
+#include "client/list_offsets.h"
 #include "node/broker.h"
 #include "peers/peer_dialer.h"
 #include "record/batch.h"
 #include "wire/fetch_request.h"
 #include "wire/fetch_response.h"
-#include "wire/list_offsets_request.h"
-#include "wire/list_offsets_response.h"
 
 namespace moldau::broker {
 namespace {
-
-constexpr std::int16_t kLagFetchVersion = 12;  // the last that names topics
-constexpr base::Timestamp kLagLatest{-1};
-constexpr base::Timestamp kLagEarliest{-2};
-constexpr base::Timestamp kLagEarliestLocal{-4};
 
 using LeaderOffsets = std::map<base::TopicPartition, base::Offset>;
 
 rt::Task<LeaderOffsets> list_leader_offsets(client::Channel* channel,
                                             std::set<base::TopicPartition> partitions,
                                             base::Timestamp which, base::Instant deadline) {
-  wire::ListOffsetsRequest request;
-  request.replica_id = base::kNoBroker;
+  client::OffsetQueries queries;
   for (const base::TopicPartition& named : partitions) {
-    if (request.topics.empty() || request.topics.back().name != named.topic) {
-      request.topics.emplace_back().name = named.topic;
-    }
-    auto& partition = request.topics.back().partitions.emplace_back();
-    partition.partition_index = named.partition;
-    partition.timestamp = which;
+    queries.push_back({.partition = named, .timestamp = which});
   }
-  const auto response = co_await channel->call<wire::ListOffsetsResponse>(
-      std::move(request), wire::ListOffsetsRequest::kStableVersion, deadline);
+  const auto listed = co_await client::list_offsets(channel, std::move(queries), false, deadline);
   LeaderOffsets offsets;
-  if (!response) co_return offsets;
-  for (const auto& topic : response->topics) {
-    for (const auto& partition : topic.partitions) {
-      if (partition.error_code != wire::ErrorCode::kNone) continue;
-      offsets[{.topic = topic.name, .partition = partition.partition_index}] = partition.offset;
-    }
+  if (!listed) co_return offsets;
+  for (const auto& [named, found] : *listed) {
+    if (found) offsets[named] = found->offset;
   }
   co_return offsets;
 }
@@ -70,8 +54,8 @@ rt::Task<std::optional<FetchedBatch>> fetch_one_batch(client::Channel* channel,
   asked.partition = named.partition;
   asked.fetch_offset = offset;
   asked.partition_max_bytes = 1;
-  const auto response =
-      co_await channel->call<wire::FetchResponse>(std::move(request), kLagFetchVersion, deadline);
+  const auto response = co_await channel->call<wire::FetchResponse>(
+      std::move(request), wire::kFetchByNameVersion, deadline);
   if (!response || response->responses.empty() || response->responses[0].partitions.empty()) {
     co_return std::nullopt;
   }
@@ -148,11 +132,14 @@ rt::Task<std::vector<LagPosition>> look_at_leader(Broker* broker, base::BrokerId
   const rt::CloseOnStop closing(*channel, token);
   std::set<base::TopicPartition> partitions;
   for (const LagPosition& one : standings) partitions.insert(name_of(one));
-  const auto starts = co_await list_leader_offsets(channel, partitions, kLagEarliest, deadline);
-  const auto ends = co_await list_leader_offsets(channel, partitions, kLagLatest, deadline);
+  const auto starts =
+      co_await list_leader_offsets(channel, partitions, wire::kEarliestTimestamp, deadline);
+  const auto ends =
+      co_await list_leader_offsets(channel, partitions, wire::kLatestTimestamp, deadline);
   LeaderOffsets local_starts;
   if (std::ranges::any_of(standings, &LagPosition::unasked)) {
-    local_starts = co_await list_leader_offsets(channel, partitions, kLagEarliestLocal, deadline);
+    local_starts =
+        co_await list_leader_offsets(channel, partitions, wire::kEarliestLocalTimestamp, deadline);
   }
   std::size_t fetches = 0;
   for (LagPosition& one : standings) {

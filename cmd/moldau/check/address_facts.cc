@@ -102,8 +102,8 @@ rt::Task<> dial_address(rt::Loop* loop, client::ChannelOptions options, DialledA
     if (channel && asked) continue;
     const client::ClientError error = channel ? asked.error() : channel.error();
     facts->failure = error.message;
-    const bool hung_up = !channel && error.kind == client::ClientErrorKind::kConnection &&
-                         !error.message.starts_with("cannot connect");
+    const bool hung_up =
+        !channel && error.kind == client::ClientErrorKind::kConnection && !error.connect_failed;
     if (hung_up) facts->hangup = co_await hangup_at(loop, dialled->endpoint);
   }
 }

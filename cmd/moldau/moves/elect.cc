@@ -20,6 +20,7 @@
 #include "wire/describe_log_dirs_request.h"
 #include "wire/describe_log_dirs_response.h"
 #include "wire/log_end.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::cmd {
 namespace {
@@ -35,7 +36,7 @@ struct ElectOptions {
 struct LogElection {
   std::vector<base::BrokerId> replicas;
   std::map<base::BrokerId, wire::LogEnd> ends;  // of the brokers that have reported one
-  metadata::ReplicaStatuses statuses;           // empty from brokers up to 0.6.2
+  metadata::ReplicaStatuses statuses;           // empty from brokers of Kafka
   base::BrokerId winner = base::kNoBroker;
   std::string error;
 };
@@ -107,8 +108,7 @@ rt::Task<> read_log_ends(client::Cluster* cluster, const ElectOptions* options,
     wire::DescribeLogDirsRequest request;
     auto& topics = request.topics.emplace();
     for (const base::TopicPartition& id : ids) {
-      if (topics.empty() || topics.back().topic != id.topic) topics.push_back({.topic = id.topic});
-      topics.back().partitions.push_back(id.partition);
+      wire::entry_of_topic(topics, id.topic).partitions.push_back(id.partition);
     }
     request.unknown_tags.push_back({.tag = wire::kLogEndTag, .bytes = {}});
     const auto response =

@@ -3,6 +3,7 @@
 #include <iostream>
 #include <utility>
 
+#include "client/attempts.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/start_position.h"
 #include "cmd/moldau/common/topic_lookup.h"
@@ -186,12 +187,10 @@ rt::Task<ClientResult<void>> ConsumeRun::commit(client::GroupMember& member) {
 }
 
 rt::Task<ClientResult<void>> ConsumeRun::commit_last(client::GroupMember& member) {
-  const base::Instant deadline = cluster_->loop().now() + kLastCommitTime;
-  client::Backoff delays = cluster_->backoff();
-  for (;;) {
+  for (client::Attempts attempts(*cluster_, cluster_->loop().now() + kLastCommitTime);;) {
     Result done = co_await commit(member);
     const bool again = !done && client::Cluster::worth_retrying(done.error());
-    if (again && co_await cluster_->pause(delays.next(cluster_->loop().rng()), deadline)) continue;
+    if (again && co_await attempts.pause()) continue;
     if (!done)
       done.error().message += "; records read since the last commit will be delivered again";
     co_return done;

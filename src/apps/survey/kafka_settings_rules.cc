@@ -136,8 +136,7 @@ void refused_logins(const config::BrokerConfig& node, Findings& found) {
         uses_kerberos = uses_kerberos || logins->has(security::kKerberosMechanism);
         continue;
       }
-      const bool kerberos =
-          logins.error().contains("(Kerberos)") || logins.error().contains("sasl.kerberos.");
+      const bool kerberos = broker::is_kerberos_error(logins.error());
       found.push_back(start_refusal(kerberos ? RuleName("kerberos") : RuleName("login-not-served"),
                                     logins.error()));
     }

@@ -15,6 +15,7 @@
 #include "rt/timed_event.h"
 #include "wire/offset_for_leader_epoch_request.h"
 #include "wire/offset_for_leader_epoch_response.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::broker {
 namespace {
@@ -109,10 +110,7 @@ rt::Task<> LeaderCheck::ask_follower(base::BrokerId follower, Round* round) {
   wire::OffsetForLeaderEpochRequest request;
   request.replica_id = shard_->node_id();
   for (const auto& [name, epoch] : round->asked) {
-    if (request.topics.empty() || request.topics.back().topic != name.topic) {
-      request.topics.emplace_back().topic = name.topic;
-    }
-    auto& asked = request.topics.back().partitions.emplace_back();
+    auto& asked = wire::entry_of_topic(request.topics, name.topic).partitions.emplace_back();
     asked.partition = name.partition;
     asked.current_leader_epoch = base::LeaderEpoch(epoch.value() + 1);
     asked.leader_epoch = epoch;

@@ -9,6 +9,7 @@
 #include "base/planted.h"
 #include "replication/replica_manager.h"
 #include "rt/sleep.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::broker {
 namespace {
@@ -30,10 +31,7 @@ void add_marker(wire::WriteTxnMarkersRequest& request, const txn::Markers& marke
   marker.coordinator_epoch = epoch;
   marker.transaction_version = static_cast<std::int8_t>(markers.version);
   for (const base::TopicPartition& each : partitions) {
-    if (marker.topics.empty() || marker.topics.back().name != each.topic) {
-      marker.topics.emplace_back().name = each.topic;
-    }
-    marker.topics.back().partition_indexes.push_back(each.partition);
+    wire::entry_of_topic(marker.topics, each.topic).partition_indexes.push_back(each.partition);
   }
 }
 

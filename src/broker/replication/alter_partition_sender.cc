@@ -7,6 +7,7 @@
 #include "wire/alter_partition_request.h"
 #include "wire/alter_partition_response.h"
 #include "wire/replication_tags.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::broker {
 namespace {
@@ -34,10 +35,7 @@ rt::Task<Altered> ask_alter_partition(ReplicationServices* node,
 
 void add_change(wire::AlterPartitionRequest& request, const base::TopicIdPartition& id,
                 const replica::AlterPartition& change) {
-  if (request.topics.empty() || request.topics.back().topic_id != id.topic_id) {
-    request.topics.emplace_back().topic_id = id.topic_id;
-  }
-  auto& asked = request.topics.back().partitions.emplace_back();
+  auto& asked = wire::entry_of_topic(request.topics, id.topic_id).partitions.emplace_back();
   asked.partition_index = id.partition;
   asked.leader_epoch = change.leader_epoch;
   asked.partition_epoch = change.partition_epoch;

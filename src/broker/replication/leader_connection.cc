@@ -14,6 +14,7 @@
 #include "rt/call.h"
 #include "rt/call_all.h"
 #include "wire/api_versions_request.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::broker {
 namespace {
@@ -297,12 +298,14 @@ void LeaderConnection::add_to_next(std::size_t loop, RequestPart part) {
                  std::chrono::duration_cast<base::Milliseconds32>(replica::kSharedSyncWaitMax));
   }
   for (const base::TopicIdPartition& id : part.forgotten) {
-    entry_of_topic(next.forgotten_topics_data, id.topic_id).partitions.push_back(id.partition);
+    wire::entry_of_topic(next.forgotten_topics_data, id.topic_id)
+        .partitions.push_back(id.partition);
   }
   if (next.topics.empty()) return next.topics.swap(part.topics);
   for (auto& topic : part.topics) {
-    std::ranges::move(topic.partitions,
-                      std::back_inserter(entry_of_topic(next.topics, topic.topic_id).partitions));
+    std::ranges::move(
+        topic.partitions,
+        std::back_inserter(wire::entry_of_topic(next.topics, topic.topic_id).partitions));
   }
 }
 

@@ -53,13 +53,6 @@ struct RequestPart {
   bool is_leaving = false;  // The loop waits for the response, to take a connection of its own.
 };
 
-// The entry of a topic in a request; partitions come in the order of their topics.
-template <class Topics>
-auto& entry_of_topic(Topics& topics, const base::TopicId& id) {
-  if (topics.empty() || topics.back().topic_id != id) topics.emplace_back().topic_id = id;
-  return topics.back();
-}
-
 class LeaderConnection {
  public:
   LeaderConnection(ReplicaManager& replicas, base::BrokerId leader, Sharing sharing);

@@ -6,6 +6,7 @@
 #include "replication/replica_manager.h"
 #include "rt/call.h"
 #include "wire/replication_tags.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::broker {
 namespace {
@@ -214,7 +215,7 @@ RequestPart ReplicaFetcher::next_request(std::int32_t partition_bytes_max) {
     if (!std::exchange(followed.in_session, true)) ++in_session_;
     forgotten_.erase(id);
     const bool is_first = part.topics.empty();
-    auto& partitions = entry_of_topic(part.topics, id.topic_id).partitions;
+    auto& partitions = wire::entry_of_topic(part.topics, id.topic_id).partitions;
     if (is_first) partitions.reserve(changed_.size());  // Most requests name one topic.
     describe(followed, partition_bytes_max, partitions.emplace_back());
     part.gets_large_batches = part.gets_large_batches || followed.gets_large_batches;

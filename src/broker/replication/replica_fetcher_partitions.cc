@@ -18,6 +18,7 @@
 #include "wire/list_offsets_request.h"
 #include "wire/list_offsets_response.h"
 #include "wire/replication_tags.h"
+#include "wire/special_values.h"
 #include "wire/tag_content.h"
 
 namespace moldau::broker {
@@ -28,9 +29,6 @@ constexpr base::Duration kPartitionBackoffMin = std::chrono::milliseconds(5);
 // A throttle saves up a second of unused time. Balancing forgoes so much of it, because such a
 // burst at the start of each round would delay the producers.
 constexpr base::Duration kForgoneCredit = std::chrono::milliseconds(950);
-constexpr base::Timestamp kLatestOffset{-1};
-constexpr base::Timestamp kEarliestOffset{-2};
-constexpr base::Timestamp kEarliestLocalOffset{-4};
 
 bool is_metadata_lag(wire::ErrorCode error) {
   using enum wire::ErrorCode;
@@ -388,8 +386,8 @@ rt::Task<std::optional<base::Offset>> ReplicaFetcher::ask_offset(Ticket ticket,
 
 // Either retention on the leader has passed this log's end, or an unclean leader has less than it.
 rt::Task<> ReplicaFetcher::return_into_range(Ticket ticket) {
-  const std::optional<base::Offset> start = co_await ask_offset(ticket, kEarliestOffset);
-  const std::optional<base::Offset> end = co_await ask_offset(ticket, kLatestOffset);
+  const std::optional<base::Offset> start = co_await ask_offset(ticket, wire::kEarliestTimestamp);
+  const std::optional<base::Offset> end = co_await ask_offset(ticket, wire::kLatestTimestamp);
   Followed* followed = find(ticket);
   if (followed == nullptr) co_return;
   const base::Offset own_end = followed->partition->log()->end_offset();
@@ -406,7 +404,8 @@ rt::Task<> ReplicaFetcher::return_into_range(Ticket ticket) {
 
 // The leader has the offsets that this replica needs next only in the store.
 rt::Task<> ReplicaFetcher::begin_from_store(Ticket ticket) {
-  const std::optional<base::Offset> local_start = co_await ask_offset(ticket, kEarliestLocalOffset);
+  const std::optional<base::Offset> local_start =
+      co_await ask_offset(ticket, wire::kEarliestLocalTimestamp);
   Followed* followed = find(ticket);
   if (followed == nullptr) co_return;
   Partition& partition = *followed->partition;

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "wire/reader.h"
+#include "wire/topic_entry.h"
 #include "wire/transaction_log_key.h"
 #include "wire/transaction_log_value.h"
 #include "wire/wire_error.h"
@@ -33,9 +34,7 @@ Value value_of(const Transaction& transaction, std::int16_t version) {
   if (transaction.state == State::kEmpty) return value;
   auto& topics = value.transaction_partitions.emplace();
   for (const base::TopicPartition& each : transaction.partitions) {
-    if (topics.empty() || topics.back().topic != each.topic)
-      topics.emplace_back().topic = each.topic;
-    topics.back().partition_ids.push_back(each.partition);
+    wire::entry_of_topic(topics, each.topic).partition_ids.push_back(each.partition);
   }
   return value;
 }

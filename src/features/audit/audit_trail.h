@@ -20,6 +20,7 @@
 #include "rt/task.h"
 #include "server/audit_log.h"
 #include "server/request.h"
+#include "wire/special_values.h"
 
 namespace moldau::broker {
 
@@ -96,7 +97,7 @@ class AuditTrail {
 
 // A Fetch with the audit topic's name as its client id is a collector's, on any listener.
 // Its offset is AuditBatch::end of the batch before, and the response has that as high watermark.
-inline constexpr std::int16_t kAuditFetchVersion = 12;
+inline constexpr std::int16_t kAuditFetchVersion = wire::kFetchByNameVersion;
 rt::Task<Answer> serve_audit_fetch(AuditTrail* trail, ApiContext* shard, Request request);
 
 }  // namespace moldau::broker

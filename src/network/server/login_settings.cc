@@ -205,6 +205,8 @@ LoginRead read_bearer_rules(const MechanismKeys& keys, const security::JaasEntry
   return {};
 }
 
+constexpr std::string_view kNeedsKeytab = "GSSAPI (Kerberos), which needs a keytab";
+
 LoginRead read_keytab_and_rules(const MechanismKeys& keys, const security::JaasEntry& entry,
                                 LoginSettings& settings) {
   KeytabSettings keytab{.path = entry.option("keyTab").value_or(""),
@@ -212,10 +214,10 @@ LoginRead read_keytab_and_rules(const MechanismKeys& keys, const security::JaasE
   if (keytab.path.empty() || keytab.principal.empty()) {
     return std::unexpected(
         "sasl.enabled.mechanisms " +
-        std::string(keys.set("sasl.enabled.mechanisms") ? "has" : "defaults to") +
-        " GSSAPI (Kerberos), which needs a keytab: name other mechanisms, or give " +
-        keys.jaas_key() + ", or section KafkaServer of the JAAS file, the login module " +
-        entry.module + " with the options keyTab and principal");
+        std::string(keys.set("sasl.enabled.mechanisms") ? "has" : "defaults to") + " " +
+        std::string(kNeedsKeytab) + ": name other mechanisms, or give " + keys.jaas_key() +
+        ", or section KafkaServer of the JAAS file, the login module " + entry.module +
+        " with the options keyTab and principal");
   }
   constexpr std::string_view kFile = "file:";
   if (base::lower(keytab.path).starts_with(kFile)) keytab.path.erase(0, kFile.size());
@@ -302,6 +304,10 @@ std::expected<LoginSettings, std::string> login_settings_of(const config::Layers
     if (!read) return refuse(read.error());
   }
   return settings;
+}
+
+bool is_kerberos_error(std::string_view error) {
+  return error.contains(kNeedsKeytab) || error.contains(security::kKerberosRulesKey);
 }
 
 LoginSettings remaining_login_settings(const config::Layers& layers, const JaasFile& file,

@@ -79,6 +79,8 @@ using JaasFile = std::expected<security::JaasSections, std::string>;
 
 [[nodiscard]] std::expected<LoginSettings, std::string> login_settings_of(
     const config::Layers& layers, const JaasFile& file, const std::string& listener);
+// Whether an error of login_settings_of() is about the keytab or the rules of Kerberos.
+[[nodiscard]] bool is_kerberos_error(std::string_view error);
 
 // For a listener that login_settings_of() refuses: only the mechanisms whose users are not in
 // doubt.

@@ -8,8 +8,6 @@
 
 #include "base/result.h"
 #include "rt/scope.h"
-#include "wire/list_offsets_request.h"
-#include "wire/list_offsets_response.h"
 #include "wire/look_up_keys_request.h"
 #include "wire/look_up_keys_response.h"
 #include "wire/offset_for_leader_epoch_request.h"
@@ -20,11 +18,6 @@ namespace {
 
 using client::ClientResult;
 using ByLeader = std::map<base::BrokerId, std::vector<base::PartitionIndex>>;
-
-constexpr base::Timestamp kEdgeEnd{-1};
-constexpr base::Timestamp kEdgeStart{-2};
-// Later ones carry a timeout that only remote tiers need.
-constexpr std::int16_t kEdgesVersion = 9;
 
 std::size_t slot_of(base::PartitionIndex partition) {
   return static_cast<std::size_t>(partition.value());
@@ -63,8 +56,8 @@ rt::Task<ClientResult<Extent>> LogWatch::measure(const client::TopicInfo* topic)
   ClientResult<ListedOffsets> starts;
   ClientResult<ListedOffsets> listed;
   rt::Scope calls(cluster_->loop());
-  calls.spawn(list(topic, kEdgeStart, &starts));
-  calls.spawn(list(topic, kEdgeEnd, &listed));
+  calls.spawn(list(topic, wire::kEarliestTimestamp, &starts));
+  calls.spawn(list(topic, wire::kLatestTimestamp, &listed));
   calls.spawn(refresh(topic->name));
   co_await calls.join();
   ListedOffsets ends = CO_TRY(std::move(listed));
@@ -75,7 +68,7 @@ rt::Task<ClientResult<Extent>> LogWatch::measure(const client::TopicInfo* topic)
   }
   Extent extent{.truncations = truncations_};
   for (std::size_t i = 0; i < ends.size(); ++i) {
-    whole_ = whole_ && i < ends_.size() && ends[i].epoch == ends_[i].epoch;
+    whole_ = whole_ && i < ends_.size() && ends[i].leader_epoch == ends_[i].leader_epoch;
     extent.starts.push_back((*starts)[i].offset);
     extent.ends.push_back(ends[i].offset);
   }
@@ -95,26 +88,18 @@ rt::Task<ClientResult<LogWatch::ListedOffsets>> LogWatch::offsets_at(const clien
   ListedOffsets found(topic->partitions.size());
   const ByLeader leaders = CO_TRY(by_leader(*topic));
   for (const auto& [leader, partitions] : leaders) {
-    wire::ListOffsetsRequest request;
-    request.replica_id = base::kNoBroker;
-    request.isolation_level = 1;
-    request.topics.push_back({.name = topic->name});
+    client::OffsetQueries queries;
     for (const base::PartitionIndex partition : partitions) {
-      request.topics[0].partitions.push_back(
-          {.partition_index = partition,
-           .current_leader_epoch = topic->partitions[slot_of(partition)].leader_epoch,
-           .timestamp = edge});
+      queries.push_back({.partition = {topic->name, partition},
+                         .timestamp = edge,
+                         .leader_epoch = topic->partitions[slot_of(partition)].leader_epoch});
     }
-    const auto response = CO_TRY(co_await cluster_->call_broker<wire::ListOffsetsResponse>(
-        leader, std::move(request), kEdgesVersion));
-    for (const auto& told : response.topics) {
-      for (const auto& said : told.partitions) {
-        const std::size_t slot = slot_of(said.partition_index);
-        if (said.error_code != wire::ErrorCode::kNone) {
-          co_return refused_at(*topic, slot, said.error_code);
-        }
-        if (slot < found.size()) found[slot] = {.offset = said.offset, .epoch = said.leader_epoch};
-      }
+    const auto listed =
+        CO_TRY(co_await client::list_offsets(cluster_, leader, std::move(queries), true));
+    for (const auto& [id, offset] : listed) {
+      const std::size_t slot = slot_of(id.partition);
+      if (!offset) co_return refused_at(*topic, slot, offset.error().code);
+      if (slot < found.size()) found[slot] = *offset;
     }
   }
   for (std::size_t i = 0; i < found.size(); ++i) {
@@ -136,10 +121,10 @@ rt::Task<ClientResult<bool>> LogWatch::was_truncated(const client::TopicInfo* to
                                                      const ListedOffsets* ends) {
   std::map<base::BrokerId, wire::OffsetForLeaderEpochRequest> requests;
   for (std::size_t i = 0; i < std::min(ends_.size(), ends->size()); ++i) {
-    const ListedOffset& before = ends_[i];
+    const client::ListedOffset& before = ends_[i];
     if ((*ends)[i].offset < before.offset) co_return true;
-    if ((*ends)[i].epoch == before.epoch || before.epoch == base::kNoLeaderEpoch ||
-        before.offset == base::Offset(0)) {
+    if ((*ends)[i].leader_epoch == before.leader_epoch ||
+        before.leader_epoch == base::kNoLeaderEpoch || before.offset == base::Offset(0)) {
       continue;
     }
     wire::OffsetForLeaderEpochRequest& request = requests[topic->partitions[i].leader];
@@ -147,7 +132,7 @@ rt::Task<ClientResult<bool>> LogWatch::was_truncated(const client::TopicInfo* to
     request.topics[0].partitions.push_back(
         {.partition = base::PartitionIndex(static_cast<std::int32_t>(i)),
          .current_leader_epoch = topic->partitions[i].leader_epoch,
-         .leader_epoch = before.epoch});
+         .leader_epoch = before.leader_epoch});
   }
   for (auto& [leader, request] : requests) {
     // Kafka's id for tools. A consumer would be told of terms, and not of this very log.

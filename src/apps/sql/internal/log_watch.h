@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/cluster.h"
+#include "client/list_offsets.h"
 #include "sql/source.h"
 
 namespace moldau::sql::internal {
@@ -20,12 +21,7 @@ class LogWatch {
   rt::Task<client::ClientResult<Extent>> look(client::TopicInfo topic);
 
  private:
-  // An offset, and the leader's epoch when it told it.
-  struct ListedOffset {
-    base::Offset offset{-1};
-    base::LeaderEpoch epoch = base::kNoLeaderEpoch;
-  };
-  using ListedOffsets = std::vector<ListedOffset>;
+  using ListedOffsets = std::vector<client::ListedOffset>;  // by partition
 
   rt::Task<client::ClientResult<Extent>> measure(const client::TopicInfo* topic);
   rt::Task<> list(const client::TopicInfo* topic, base::Timestamp edge,

@@ -4,12 +4,11 @@
 #include <algorithm>
 #include <cmath>
 
+#include "client/list_offsets.h"
 #include "wire/describe_cluster_request.h"
 #include "wire/describe_cluster_response.h"
 #include "wire/describe_log_dirs_request.h"
 #include "wire/list_groups_request.h"
-#include "wire/list_offsets_request.h"
-#include "wire/list_offsets_response.h"
 #include "wire/metadata_request.h"
 
 namespace moldau::web {
@@ -77,32 +76,20 @@ rt::Task<Refusable<TopicMetadata>> ask_topic(Call* call, std::string name) {
 
 rt::Task<PartitionOffsets> ask_offsets(Call* call, const TopicMetadata* topic, base::Timestamp time,
                                        bool committed) {
-  std::map<base::BrokerId, wire::ListOffsetsRequest> requests;
+  const base::TopicName name = topic->name.value_or(base::TopicName());
+  client::QueriesByLeader queries;
   std::size_t count = 0;
   for (const auto& partition : topic->partitions) {
     count = std::max(count, static_cast<std::size_t>(partition.partition_index.value()) + 1);
     if (partition.leader_id == base::kNoBroker) continue;
-    wire::ListOffsetsRequest& request = requests[partition.leader_id];
-    request.replica_id = base::kNoBroker;
-    request.isolation_level = committed ? 1 : 0;
-    if (request.topics.empty()) {
-      request.topics.push_back({.name = topic->name.value_or(base::TopicName())});
-    }
-    request.topics[0].partitions.push_back(
-        {.partition_index = partition.partition_index, .timestamp = time});
+    queries[partition.leader_id].push_back(
+        {.partition = {name, partition.partition_index}, .timestamp = time});
   }
-  rt::CallAll<client::ClientResult<wire::ListOffsetsResponse>> calls(call->loop());
-  for (auto& [leader, request] : requests) {
-    calls.add(call->loop(),
-              call->cluster->call_broker<wire::ListOffsetsResponse>(leader, std::move(request)));
-  }
+  const auto listed = co_await client::list_offsets(call->cluster, std::move(queries), committed);
   PartitionOffsets offsets(count);
-  for (const auto& response : co_await calls) {
-    if (!response || response->topics.empty()) continue;
-    for (const auto& said : response->topics[0].partitions) {
-      const auto index = static_cast<std::size_t>(said.partition_index.value());
-      if (index < count && said.error_code == wire::ErrorCode::kNone) offsets[index] = said.offset;
-    }
+  for (const auto& [id, found] : listed) {
+    const auto index = static_cast<std::size_t>(id.partition.value());
+    if (index < count && found) offsets[index] = found->offset;
   }
   co_return offsets;
 }

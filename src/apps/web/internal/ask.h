@@ -14,13 +14,11 @@
 #include "web/internal/call.h"
 #include "wire/describe_log_dirs_response.h"
 #include "wire/list_groups_response.h"
+#include "wire/special_values.h"
 
 namespace moldau::web {
 
 using TopicMetadata = wire::MetadataResponse::MetadataResponseTopic;
-
-inline constexpr base::Timestamp kLatestOffsets{-1};
-inline constexpr base::Timestamp kEarliestOffsets{-2};
 
 // What the caller may do with a resource. Views look before they ask: each refused request would be
 // a denial in the audit trail, every few seconds.

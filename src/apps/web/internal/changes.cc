@@ -71,8 +71,9 @@ using Committed = std::map<base::TopicPartition, base::Offset>;
 rt::Task<Refusable<void>> plan_topic(Call* call, base::TopicName name, const ResetWish* wish,
                                      const Committed* committed, std::vector<ResetStep>* steps) {
   const TopicMetadata topic = CO_TRY(co_await ask_topic(call, name.value()));
-  const PartitionOffsets starts = co_await ask_offsets(call, &topic, kEarliestOffsets, false);
-  const PartitionOffsets ends = co_await ask_offsets(call, &topic, kLatestOffsets, false);
+  const PartitionOffsets starts =
+      co_await ask_offsets(call, &topic, wire::kEarliestTimestamp, false);
+  const PartitionOffsets ends = co_await ask_offsets(call, &topic, wire::kLatestTimestamp, false);
   PartitionOffsets found = wish->to == "beginning" ? starts : ends;
   if (wish->to == "time") {
     found = co_await ask_offsets(call, &topic, base::Timestamp(wish->value), false);

@@ -13,6 +13,7 @@
 #include "web/internal/view_decoder.h"
 #include "web/internal/views.h"
 #include "wire/fetch_request.h"
+#include "wire/special_values.h"
 
 namespace moldau::web {
 namespace {
@@ -24,7 +25,6 @@ constexpr std::size_t kFieldTestsMax = 16;
 constexpr std::int64_t kPreviewBytes = 4096;
 constexpr std::int64_t kPageValueBytesMax = 4 << 20;
 constexpr std::int32_t kRoundBytesOfLeader = 4 << 20;
-constexpr std::int16_t kFetchByNameVersion = 12;
 // Then a page ends with what it has, and its cursor goes on.
 constexpr auto kSearchStepTime = std::chrono::milliseconds(700);
 constexpr auto kPageTime = std::chrono::seconds(5);
@@ -132,8 +132,8 @@ base::Offset dividing_offset(const RecordsWish& wish, const ScanRange& whole,
 
 rt::Task<ScanPlan> plan_scan(Call* call, const TopicMetadata* topic, const RecordsWish* wish) {
   rt::CallAll<PartitionOffsets> calls(call->loop());
-  calls.add(call->loop(), ask_offsets(call, topic, kEarliestOffsets, wish->committed));
-  calls.add(call->loop(), ask_offsets(call, topic, kLatestOffsets, wish->committed));
+  calls.add(call->loop(), ask_offsets(call, topic, wire::kEarliestTimestamp, wish->committed));
+  calls.add(call->loop(), ask_offsets(call, topic, wire::kLatestTimestamp, wish->committed));
   if (wish->time && !wish->cursor) {
     const base::Timestamp time(wish->time.value_or(0) + (wish->scan.backward ? 1 : 0));
     calls.add(call->loop(), ask_offsets(call, topic, time, wish->committed));
@@ -187,7 +187,7 @@ rt::Task<FetchRound> fetch_round(Call* call, const TopicMetadata* topic,
            .partition_max_bytes = ask.bytes});
     }
     calls.add(call->loop(), call->cluster->call_broker<wire::FetchResponse>(
-                                leader, std::move(request), kFetchByNameVersion));
+                                leader, std::move(request), wire::kFetchByNameVersion));
     round.asks.push_back(of_leader);
   }
   round.responses = co_await calls;
@@ -270,7 +270,8 @@ rt::Task<std::vector<ShownRecord>> run_scan(Call* call, const TopicMetadata* top
       }
     }
     if (gone.empty()) continue;
-    const PartitionOffsets starts = co_await ask_offsets(call, topic, kEarliestOffsets, false);
+    const PartitionOffsets starts =
+        co_await ask_offsets(call, topic, wire::kEarliestTimestamp, false);
     for (const std::size_t lane : gone) {
       const auto index = static_cast<std::size_t>(topic->partitions[lane].partition_index.value());
       if (scan->begins_at(lane, starts[index].value_or(base::kNoOffset))) continue;
@@ -462,7 +463,7 @@ rt::Task<Reply> view_histogram(Call* call) {
   const std::int64_t step = minutes * 60'000 / kHistogramBuckets;
   const std::int64_t first =
       (call->loop().wall_now().value() / step + 1 - kHistogramBuckets) * step;
-  const PartitionOffsets ends = co_await ask_offsets(call, &topic, kLatestOffsets, false);
+  const PartitionOffsets ends = co_await ask_offsets(call, &topic, wire::kLatestTimestamp, false);
   rt::CallAll<PartitionOffsets> calls(call->loop());
   for (std::int64_t i = 0; i <= kHistogramBuckets; ++i) {
     const base::Timestamp time(std::max<std::int64_t>(0, first + i * step));

@@ -218,8 +218,9 @@ rt::Task<Reply> view_topic(Call* call) {
   for (const auto& partition : topic.partitions) wanted.push_back(partition.partition_index);
   NotSeen not_seen;
   const LogDirs dirs = CO_TRY(co_await ask_sizes(call, std::move(logs), &not_seen));
-  const PartitionOffsets starts = co_await ask_offsets(call, &topic, kEarliestOffsets, false);
-  const PartitionOffsets ends = co_await ask_offsets(call, &topic, kLatestOffsets, false);
+  const PartitionOffsets starts =
+      co_await ask_offsets(call, &topic, wire::kEarliestTimestamp, false);
+  const PartitionOffsets ends = co_await ask_offsets(call, &topic, wire::kLatestTimestamp, false);
   const auto sizes = sizes_of_partitions(dirs);
   std::vector<TopicRow> rows{row_of_topic(topic)};
   const bool has_rates = add_sizes_and_rates(dirs, rows);

@@ -11,6 +11,7 @@
 #include "controller_server/admin_changes.h"
 #include "replication/route.h"
 #include "rt/call_all.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::broker {
 namespace {
@@ -129,10 +130,7 @@ rt::Task<wire::AlterReplicaLogDirsResponse> handle_alter_replica_log_dirs(
   AdminChanges changes;
   wire::AlterReplicaLogDirsResponse response;
   for (const auto& [name, path] : wanted) {
-    if (response.results.empty() || response.results.back().topic_name != name.topic) {
-      response.results.emplace_back().topic_name = name.topic;
-    }
-    auto& answer = response.results.back().partitions.emplace_back();
+    auto& answer = wire::entry_of_topic(response.results, name.topic).partitions.emplace_back();
     answer.partition_index = name.partition;
     if (const auto at = refused.find(name); at != refused.end()) {
       answer.error_code = at->second;

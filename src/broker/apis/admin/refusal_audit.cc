@@ -1,5 +1,6 @@
 #include "apis/admin/refusal_audit.h"
 
+#include "config/protection.h"
 #include "config/residency.h"
 
 namespace moldau::broker {
@@ -14,7 +15,7 @@ void audit_result(AuditLog& audit, const RequestContext& context, std::string_vi
   if (!by_rule && result.error_code != kInvalidReplicationFactor) return;
   const std::string why = result.error_message.value_or("");
   const bool by_protection =
-      result.error_code == kPolicyViolation && why.contains("moldau.retention.");
+      result.error_code == kPolicyViolation && why.contains(config::kProtectionKeyPrefix);
   if (by_protection || why.contains(config::kResidencyKey) || (by_rule && topic == kAuditTopic)) {
     audit.denial(context, operation, "topic:" + std::string(topic), why);
   }

@@ -16,6 +16,7 @@
 #include "rt/scope.h"
 #include "wire/replication_tags.h"
 #include "wire/tag_content.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::broker {
 namespace {
@@ -251,11 +252,7 @@ class FollowerFetchOperation {
   std::vector<wire::FetchResponse::PartitionData>& partitions_of(const base::TopicName& name,
                                                                  const base::TopicId& id) {
     auto& topics = response_.responses;
-    if (topics.empty() || topics.back().topic_id != id || topics.back().topic != name) {
-      topics.emplace_back().topic = name;
-      topics.back().topic_id = id;
-    }
-    return topics.back().partitions;
+    return wire::entry_of_topic(topics, name, id).partitions;
   }
 
   void add_by_id(FollowerNews::Item& item, std::size_t items) {

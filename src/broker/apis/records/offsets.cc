@@ -1,5 +1,5 @@
 // ListOffsets and OffsetForLeaderEpoch: questions about one partition's log, each asked on the
-// partition's loop. Special timestamps as in ListOffsetsRequest.java (4.4).
+// partition's loop.
 #include <map>
 #include <set>
 #include <vector>
@@ -12,18 +12,13 @@
 #include "apis/share/share_waits.h"
 #include "replication/read_policy.h"
 #include "replication/topic_lookup.h"
+#include "wire/special_values.h"
 #include "wire/tag_content.h"
 #include "wire/waits_tags.h"
 
 namespace moldau::broker {
 namespace {
 
-constexpr base::Timestamp kLatest{-1};
-constexpr base::Timestamp kEarliest{-2};
-constexpr base::Timestamp kMaxTimestamp{-3};
-constexpr base::Timestamp kEarliestLocal{-4};
-constexpr base::Timestamp kLatestTiered{-5};
-constexpr base::Timestamp kEarliestPendingUpload{-6};
 constexpr base::BrokerId kConsumer{-1};
 constexpr std::int16_t kOffsetNotAvailableVersion = 5;
 constexpr std::int16_t kLeaderEpochVersion = 4;
@@ -33,11 +28,11 @@ using ListedOffset = wire::ListOffsetsResponse::ListOffsetsPartitionResponse;
 
 // The version that brought a special timestamp; asking earlier is an error.
 bool is_supported(base::Timestamp timestamp, std::int16_t version) {
-  if (timestamp >= kEarliest) return true;
-  if (timestamp == kMaxTimestamp) return version >= 7;
-  if (timestamp == kEarliestLocal) return version >= 8;
-  if (timestamp == kLatestTiered) return version >= 9;
-  if (timestamp == kEarliestPendingUpload) return version >= 11;
+  if (timestamp >= wire::kEarliestTimestamp) return true;
+  if (timestamp == wire::kMaxTimestamp) return version >= 7;
+  if (timestamp == wire::kEarliestLocalTimestamp) return version >= 8;
+  if (timestamp == wire::kLatestTieredTimestamp) return version >= 9;
+  if (timestamp == wire::kEarliestPendingUploadTimestamp) return version >= 11;
   return false;
 }
 
@@ -65,7 +60,7 @@ void set(ListedOffset& listed, const storage::FoundOffset& found) {
 base::Offset tiered_offset(const Partition& partition, base::Timestamp which) {
   if (partition.remote_log() == nullptr) return base::kNoOffset;
   const RemoteLog::Extent extent = partition.remote_log()->extent();
-  if (which == kLatestTiered) {
+  if (which == wire::kLatestTieredTimestamp) {
     return extent.copied_upto > extent.log_start ? extent.copied_upto - 1 : base::kNoOffset;
   }
   const bool known =
@@ -85,20 +80,22 @@ rt::Task<> look_up(Partition& partition, const ListTerms terms, ListedOffset& li
   storage::Log& log = *partition.log();
   const base::Offset end = visible_end(partition, terms);
   const wire::ErrorCode doubt = doubt_about_end(partition, terms);
-  if (terms.timestamp == kLatest) {
+  if (terms.timestamp == wire::kLatestTimestamp) {
     listed.error_code = doubt;
     if (doubt != wire::ErrorCode::kNone) co_return;
     set(listed, {.offset = end, .leader_epoch = log.latest_epoch().value_or(base::kNoLeaderEpoch)});
     co_return;
   }
-  if (terms.timestamp == kEarliest || terms.timestamp == kEarliestLocal) {
-    const base::Offset start =
-        terms.timestamp == kEarliest ? log.log_start_offset() : log.local_log_start_offset();
+  if (terms.timestamp == wire::kEarliestTimestamp ||
+      terms.timestamp == wire::kEarliestLocalTimestamp) {
+    const base::Offset start = terms.timestamp == wire::kEarliestTimestamp
+                                   ? log.log_start_offset()
+                                   : log.local_log_start_offset();
     set(listed, {.offset = start,
                  .leader_epoch = log.epoch_for_offset(start).value_or(base::kNoLeaderEpoch)});
     co_return;
   }
-  if (terms.timestamp < kMaxTimestamp) {
+  if (terms.timestamp < wire::kMaxTimestamp) {
     const base::Offset offset = tiered_offset(partition, terms.timestamp);
     if (offset == base::kNoOffset) co_return;
     set(listed, {.offset = offset,
@@ -106,7 +103,7 @@ rt::Task<> look_up(Partition& partition, const ListTerms terms, ListedOffset& li
     co_return;
   }
   const base::LeaderEpoch epoch = partition.replica()->leader_epoch();
-  const auto found = terms.timestamp == kMaxTimestamp
+  const auto found = terms.timestamp == wire::kMaxTimestamp
                          ? co_await log.offset_for_max_timestamp()
                          : co_await log.offset_for_timestamp(terms.timestamp, end);
   if (!found) {

@@ -15,7 +15,9 @@
 #include "wire/list_offsets_response.h"
 #include "wire/lists_tags.h"
 #include "wire/share_tags.h"
+#include "wire/special_values.h"
 #include "wire/tag_content.h"
+#include "wire/topic_entry.h"
 #include "wire/waits_tags.h"
 
 namespace moldau::broker {
@@ -80,12 +82,9 @@ rt::Task<PartitionEnds> ends_at_leader(ApiContext* shard, ImagePtr image, base::
   request.timeout_ms = std::chrono::seconds(10);
   for (const base::TopicIdPartition& place : places) {
     const base::TopicName& topic = image->topic(place.topic_id)->name;
-    if (request.topics.empty() || request.topics.back().name != topic) {
-      request.topics.emplace_back().name = topic;
-    }
-    auto& partition = request.topics.back().partitions.emplace_back();
+    auto& partition = wire::entry_of_topic(request.topics, topic).partitions.emplace_back();
     partition.partition_index = place.partition;
-    partition.timestamp = base::Timestamp(-1);  // the end
+    partition.timestamp = wire::kLatestTimestamp;
   }
   const auto response = co_await shard->replicas().brokers().call<wire::ListOffsetsResponse>(
       leader, std::move(request));
@@ -148,11 +147,8 @@ rt::Task<PartitionEnds> ends_for_lag(ApiContext* shard, const ShareSummaries* su
 
 void add_share_offset(ShareOffsetsTold& told, const base::TopicName& topic,
                       const base::TopicIdPartition& place, wire::ErrorCode error) {
-  if (told.topics.empty() || told.topics.back().topic_name != topic) {
-    told.topics.emplace_back().topic_name = topic;
-    told.topics.back().topic_id = place.topic_id;
-  }
-  auto& partition = told.topics.back().partitions.emplace_back();
+  auto& partition =
+      wire::entry_of_topic(told.topics, topic, place.topic_id).partitions.emplace_back();
   partition.partition_index = place.partition;
   partition.start_offset = base::kNoOffset;
   partition.error_code = error;

@@ -12,6 +12,7 @@
 #include "replication/topic_lookup.h"
 #include "rt/call_all.h"
 #include "wire/share_tags.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::broker {
 namespace {
@@ -99,10 +100,8 @@ rt::Task<StateResults> send_state_request(ApiContext* shard, base::BrokerId brok
   for (std::size_t i = 0; i < calls.size(); ++i) positions.emplace(calls[i].key.place(), i);
   ASSERT(positions.size() == calls.size());
   for (const auto& [place, position] : positions) {
-    if (request.topics.empty() || request.topics.back().topic_id != place.topic_id) {
-      request.topics.emplace_back().topic_id = place.topic_id;
-    }
-    auto& partition = request.topics.back().partitions.emplace_back();
+    auto& partition =
+        wire::entry_of_topic(request.topics, place.topic_id).partitions.emplace_back();
     partition.partition = place.partition;
     coord::put_state(calls[position].state, partition);
     partition.unknown_tags = wire::share_owner_tags(calls[position].owner);

@@ -7,6 +7,7 @@
 #include "apis/ask_coordinator.h"
 #include "metadata/metadata_version.h"
 #include "rt/call_all.h"
+#include "wire/known_phrases.h"
 
 namespace moldau::broker {
 namespace {
@@ -44,8 +45,10 @@ bool is_share_group_here(ApiContext& shard, const base::TopicIdPartition& coordi
 std::string_view why_no_share_groups(const ApiContext& shard) {
   if (shard.image()->feature_level(metadata::kShareFeature) >= metadata::kShareGroupsLevel)
     return {};
-  return "Share groups are turned off: the cluster's feature share.version is 0. Run: moldau "
-         "cluster features upgrade --release-version 4.4";
+  static const std::string kWhy =
+      "Share groups are turned off: the cluster's feature share.version is 0. Run: " +
+      std::string(wire::kEnableShareGroupsCommand);
+  return kWhy;
 }
 
 std::string_view share_error_text(wire::ErrorCode error) {

@@ -17,6 +17,7 @@
 #include "coordinator/transaction_host.h"
 #include "wire/lists_tags.h"
 #include "wire/tag_content.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::broker {
 namespace {
@@ -45,10 +46,7 @@ rt::Task<DescribedTransaction> describe_transaction_here(Located place, base::Tr
                                  .producer_id = found->producer.id,
                                  .producer_epoch = found->producer.epoch};
   for (const base::TopicPartition& each : found->partitions) {
-    if (described.topics.empty() || described.topics.back().topic != each.topic) {
-      described.topics.emplace_back().topic = each.topic;
-    }
-    described.topics.back().partitions.push_back(each.partition);
+    wire::entry_of_topic(described.topics, each.topic).partitions.push_back(each.partition);
   }
   co_return described;
 }

@@ -19,6 +19,7 @@
 #include "wire/consumer_group_regular_expression_value.h"
 #include "wire/consumer_group_target_assignment_metadata_value.h"
 #include "wire/reader.h"
+#include "wire/topic_entry.h"
 #include "wire/writer.h"
 
 namespace moldau::coord {
@@ -103,10 +104,7 @@ template <class Topic>
 template <class Topic>
 void list_places(const Places& places, std::vector<Topic>& topics) {
   for (const base::TopicIdPartition& place : places) {
-    if (topics.empty() || topics.back().topic_id != place.topic_id) {
-      topics.emplace_back().topic_id = place.topic_id;
-    }
-    topics.back().partitions.push_back(place.partition);
+    wire::entry_of_topic(topics, place.topic_id).partitions.push_back(place.partition);
   }
 }
 

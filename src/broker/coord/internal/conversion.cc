@@ -13,6 +13,7 @@
 #include "coord/internal/shard.h"
 #include "coord/internal/target.h"
 #include "wire/consumer_protocol_assignment.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::coord {
 namespace {
@@ -254,10 +255,7 @@ base::SharedBytes classic_assignment(const ConsumerMember& member, const metadat
   for (const Holding& holding : member.current().assigned) {
     const metadata::Topic* topic = image.topic(holding.place.topic_id);
     if (topic == nullptr) continue;
-    if (topics.empty() || topics.back().topic != topic->name) {
-      topics.emplace_back().topic = topic->name;
-    }
-    topics.back().partitions.push_back(holding.place.partition);
+    wire::entry_of_topic(topics, topic->name).partitions.push_back(holding.place.partition);
   }
   wire::Reader subscription(member.classic()->supported_protocols.front().metadata);
   const auto version = std::clamp<std::int16_t>(subscription.i16(), 0, Assignment::kMaxVersion);

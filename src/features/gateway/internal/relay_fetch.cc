@@ -15,6 +15,7 @@
 #include "replication/topic_lookup.h"
 #include "rt/scope.h"
 #include "rt/sleep.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::broker::gateway {
 namespace {
@@ -104,12 +105,8 @@ class RelayedFetch {
   void add(Leg& leg, std::size_t position) {
     const FetchTarget& target = plan_.targets[position];
     auto& topics = leg.request.topics;
-    if (topics.empty() || topics.back().topic != target.topic ||
-        topics.back().topic_id != target.topic_id) {
-      topics.emplace_back().topic = target.topic;
-      topics.back().topic_id = target.topic_id;
-    }
-    auto& partition = topics.back().partitions.emplace_back();
+    auto& partition =
+        wire::entry_of_topic(topics, target.topic, target.topic_id).partitions.emplace_back();
     partition.partition = target.partition;
     partition.current_leader_epoch = target.current_leader_epoch;
     partition.fetch_offset = target.fetch_offset;
@@ -267,12 +264,8 @@ class RelayedFetch {
       if (session != nullptr && !session->is_news(target.topic, target.topic_id, *data)) continue;
       view.show_hint(*image, data->current_leader.leader_id, response.node_endpoints);
       auto& topics = response.responses;
-      if (topics.empty() || topics.back().topic != target.topic ||
-          topics.back().topic_id != target.topic_id) {
-        topics.emplace_back().topic = target.topic;
-        topics.back().topic_id = target.topic_id;
-      }
-      topics.back().partitions.push_back(std::move(*data));
+      wire::entry_of_topic(topics, target.topic, target.topic_id)
+          .partitions.push_back(std::move(*data));
     }
     if (plan_.wants_session) {
       response.session_id =

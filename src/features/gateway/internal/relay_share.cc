@@ -20,6 +20,7 @@
 #include "wire/share_acknowledge_response.h"
 #include "wire/share_fetch_request.h"
 #include "wire/share_fetch_response.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::broker::gateway {
 namespace {
@@ -201,10 +202,7 @@ class RelayedShare {
   void add(const base::TopicId& topic, Named& named, const RelayedSession& kept) {
     const base::TopicIdPartition id{topic, named.partition_index};
     Message& request = leg_of(places_.leader(image_->topic(topic), id.partition)).request;
-    if (request.topics.empty() || request.topics.back().topic_id != topic) {
-      request.topics.emplace_back().topic_id = topic;
-    }
-    request.topics.back().partitions.push_back(std::move(named));
+    wire::entry_of_topic(request.topics, topic).partitions.push_back(std::move(named));
     if constexpr (kFetches) {
       if (std::ranges::binary_search(kept.session.partitions(), id)) return;
       auto& forgotten = request.forgotten_topics_data.emplace_back();
@@ -297,10 +295,7 @@ class RelayedShare {
     std::ranges::sort(acknowledged);
     auto& topics = leg.response.responses;
     for (const base::TopicIdPartition& id : all.replace(std::move(named))) {
-      if (topics.empty() || topics.back().topic_id != id.topic_id) {
-        topics.emplace_back().topic_id = id.topic_id;
-      }
-      auto& data = topics.back().partitions.emplace_back();
+      auto& data = wire::entry_of_topic(topics, id.topic_id).partitions.emplace_back();
       data.partition_index = id.partition;
       data.current_leader.leader_id = base::kNoBroker;
       data.current_leader.leader_epoch = base::kNoLeaderEpoch;

@@ -11,6 +11,7 @@
 #include "base/key_hashes.h"
 #include "base/result.h"
 #include "base/text.h"
+#include "client/attempts.h"
 #include "client/producer.h"
 #include "eraser/key_search.h"
 #include "rt/random.h"
@@ -74,10 +75,9 @@ ClientResult<void> check_lag(const Order& order, base::Milliseconds64 lag, bool 
           is_mirror ? " at the source" : ""));
 }
 
+// A well-formed tombstone with a key is invalid only for the topic's check of schemas.
 std::string why_unwritten(const base::TopicName& topic, const client::ClientError& error) {
-  if (error.code != wire::ErrorCode::kInvalidRecord || !error.message.contains("schema")) {
-    return error.message;
-  }
+  if (error.code != wire::ErrorCode::kInvalidRecord) return error.message;
   return fmt::format(
       "moldau.schema.key refuses a key as it is stored. Run `moldau config set topic {} "
       "moldau.schema.key=none`, repeat the erasure, and set it back",
@@ -122,14 +122,10 @@ class Eraser {
 };
 
 rt::Task<ClientResult<Response>> Eraser::ask(base::BrokerId broker) {
-  // Behind one address the client may not see that broker; the entry passes the request on.
-  const std::vector<client::BrokerInfo> known = cluster_->brokers();
-  const bool seen = std::ranges::count(known, broker, &client::BrokerInfo::id) > 0;
-  const auto channel =
-      CO_TRY(co_await (seen ? cluster_->channel(broker) : cluster_->any_channel()));
+  const bool seen = cluster_->knows(broker);
   wire::CompactLogsRequest request = request_;
   request.broker_id = broker;
-  auto response = co_await channel->call<Response>(std::move(request));
+  auto response = co_await cluster_->call_named<Response>(std::move(request));
   if (!response && response.error().kind == ClientErrorKind::kUnsupported) {
     response.error().message = fmt::format(
         "{} cannot erase: it is Apache Kafka, or Moldau before 0.21.0. Upgrade all brokers first",
@@ -188,11 +184,9 @@ rt::Task<erasure::Survey> Eraser::survey() {
 
 // One broker's refusal ends the run before it has written anything. One that is away does not.
 rt::Task<ClientResult<void>> Eraser::check_brokers() {
-  const base::Instant deadline = cluster_->default_deadline();
-  client::Backoff delays = cluster_->backoff();
+  client::Attempts attempts(*cluster_);
   auto first = co_await ask(base::kNoBroker);
-  while (!first && !is_refusal(first.error()) &&
-         co_await cluster_->pause(delays.next(cluster_->loop().rng()), deadline)) {
+  while (!first && !is_refusal(first.error()) && co_await attempts.pause()) {
     first = co_await ask(base::kNoBroker);
   }
   learn(CO_TRY(first));

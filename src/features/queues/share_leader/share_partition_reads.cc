@@ -7,6 +7,7 @@
 #include "rt/sleep.h"
 #include "rt/work.h"
 #include "share_leader/share_partition.h"
+#include "wire/known_phrases.h"
 
 namespace moldau::broker::share_leader {
 namespace {
@@ -26,7 +27,8 @@ Problem problem_of_read(wire::ErrorCode error) {
   if (error == kUnknownServerError) {
     return {error,
             "the leader cannot read the next records. If the topic is tiered, the store may lack "
-            "them: see `moldau tier check`"};
+            "them: see `" +
+                std::string(wire::kTierCheckCommand) + "`"};
   }
   const bool moved = error == kNotLeaderOrFollower || error == kFencedLeaderEpoch ||
                      error == kUnknownLeaderEpoch || error == kLeaderNotAvailable;

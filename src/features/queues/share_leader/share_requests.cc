@@ -17,6 +17,7 @@
 #include "wire/share_acknowledge_response.h"
 #include "wire/share_fetch_request.h"
 #include "wire/share_fetch_response.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::broker::share_leader {
 namespace {
@@ -122,10 +123,8 @@ void admit(ApiContext& shard, const RequestContext& context, ShareItems& items, 
 template <class Response>
 auto& add_entry(Response& response, const metadata::Image& image, LeaderHints& hints,
                 const ShareItem& item) {
-  if (response.responses.empty() || response.responses.back().topic_id != item.id.topic_id) {
-    response.responses.emplace_back().topic_id = item.id.topic_id;
-  }
-  auto& entry = response.responses.back().partitions.emplace_back();
+  auto& entry =
+      wire::entry_of_topic(response.responses, item.id.topic_id).partitions.emplace_back();
   entry.partition_index = item.id.partition;
   if (!item.fetch_problem && !item.acknowledge_problem) return entry;
   // The field's default names broker 0. franz-go follows it after any error, and stays there.
