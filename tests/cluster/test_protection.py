@@ -239,8 +239,9 @@ def test_a_change_needs_the_clusters_right_and_is_audited(folder):
                      lambda: replace_settings(ann, "bets", {MINIMUM: "1000", "flush.ms": "5"}) == 0)
         for change in ({MINIMUM: "-1"}, {HOLDS: "hers"}, {LOCK: "true"}):
             expect(replace_settings(ann, "bets", change) == CLUSTER_AUTHORIZATION_FAILED, change)
-        said = ann.create_topics(["new"], {HOLDS: "hers"})
-        expect(b"needs Alter on the cluster" in said, said)
+        said = ann.call("CreateTopics", 2, name="new", num_partitions=1, replication_factor=1,
+                        assignments=[], configs=[{"name": HOLDS, "value": "hers"}])
+        expect("needs Alter on the cluster" in str(said), said)
         cluster.run("acl", "allow", "ann", "alter", "cluster")
         cluster.wait("she may", lambda: replace_settings(ann, "bets", {HOLDS: "hers"}) == 0)
         cluster.run("topic", "hold", "bets", "hers", "--release")

@@ -4,12 +4,11 @@ import concurrent.futures
 import json
 import struct
 
-from tests.cluster.share_wire import (
-    ACCEPT, FAST, REJECT, RELEASE, Member, Queue, ask, batch, port_of,
-)
+from tests.cluster.share_wire import ACCEPT, FAST, REJECT, RELEASE, Member, Queue, port_of
 from tests.lib.balancers import add_listener
-from tests.lib.batches import Record
+from tests.lib.batches import Record, batch
 from tests.lib.harness import Cluster, expect, guards
+from tests.lib.messages import ask
 from tests.lib.ports import free_ports
 
 ORDER = "moldau.share.order=key"
