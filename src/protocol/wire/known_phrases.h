@@ -14,4 +14,10 @@ inline constexpr std::string_view kTierCheckCommand = "moldau tier check";
 inline constexpr std::string_view kEnableShareGroupsCommand =
     "moldau cluster features upgrade --release-version 4.4";
 
+// In the error of UpdateFeatures: a node lacks the level. Kafka's controller has the same words.
+inline constexpr std::string_view kOnlySupports = "only supports";
+inline constexpr std::string_view kSupportThis = "support this";
+// In the error of a safe downgrade: what an unsafe one would delete follows.
+inline constexpr std::string_view kDowngradeDeletes = "deletes: ";
+
 }  // namespace moldau::wire
