@@ -3,10 +3,12 @@
 import shutil
 
 from tests.lib.harness import expect, guards
+from tests.tier.released.make_site import SETTINGS
 from tests.tier.sites import Site, found
 from tests.tier.test_eras import (
     HISTORY, copy_disks, fill, go_back, stop, twin, wait_until_read_only,
 )
+from tests.tier.test_released import unpack
 
 
 def is_held(site):
@@ -106,6 +108,18 @@ def test_a_broker_that_has_not_moved_ends_the_hold(folder):
         site.wait("the log says so", lambda: "on hold" in site[1].log.read_text())
         site.start()
         site.wait("the hold ends", lambda: not is_held(site))
+
+
+@guards("one-owner", "upgrade")
+def test_a_moved_node_without_an_era_leaves_the_store_to_its_original(folder):
+    """An original would find an owner record of this node, and take itself for the copy."""
+    with Site(folder, "old", 1, SETTINGS, start=False) as site:
+        unpack(folder, "ed7885bb")
+        site.start()
+        site.wait("deletions are on hold", lambda: is_held(site))
+        expect(not site.objects("eras/[!.]*"), "a cluster on hold has written an owner record")
+        site.take_over()
+        expect(site.objects("eras/[!.]*"), "the take-over has written no owner record")
 
 
 @guards("one-owner")
