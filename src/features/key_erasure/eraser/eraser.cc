@@ -127,9 +127,9 @@ rt::Task<ClientResult<Response>> Eraser::ask(base::BrokerId broker) {
   request.broker_id = broker;
   auto response = co_await cluster_->call_named<Response>(std::move(request));
   if (!response && response.error().kind == ClientErrorKind::kUnsupported) {
-    response.error().message = fmt::format(
-        "{} cannot erase: it is Apache Kafka, or Moldau before 0.21.0. Upgrade all brokers first",
-        seen ? "broker " + std::to_string(broker.value()) : "a broker");
+    response.error().message =
+        fmt::format("{} cannot erase: it is Apache Kafka. Replace all brokers with Moldau first",
+                    seen ? "broker " + std::to_string(broker.value()) : "a broker");
   }
   if (!response || response->error_code == wire::ErrorCode::kNone) co_return response;
   co_return client::fail(response->error_code, response->error_message);
