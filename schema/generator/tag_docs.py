@@ -52,5 +52,6 @@ def update(page: str, files: list[TagFile]) -> str:
     if not begin or not end:
         raise SchemaError("the page lacks the markers of the generated table")
     tags = sorted((tag for file in files for tag in file.tags), key=lambda tag: tag.number)
-    head = "| number | name | message | meaning and content | stored since |\n|--:|---|---|---|---|\n"
+    head = ("| number | name | message | meaning and content | stored since |\n"
+            "|--:|---|---|---|---|\n")
     return f"{before}{BEGIN}\n{head}{''.join(map(row, tags))}\n{END}{after}"

@@ -14,7 +14,8 @@ COVERED = [CLUSTER, DISKS, RECOVERY, UPGRADE, SECURITY, PATTERNS]
 # These pages allow no exception, and their output is compared too. Each section needs a block,
 # apart from those named here, which are no procedures.
 STRICT = {RECOVERY: ["Disaster recovery", "Before you begin", "Conflicting metadata"],
-          UPGRADE: ["Upgrading", "Levels", "Compatibility of releases"]}
+          UPGRADE: ["Upgrading", "From a release before 0.21.0", "Levels",
+                    "Compatibility of releases"]}
 JAVA = "it starts a JVM; tests/cluster/test_admin_tools.py runs the tool"
 # (page, the start of the block): the reason.
 NOT_RUN = {

@@ -53,8 +53,8 @@ def roll(hosts, start, label):
 def recipe_upgrade_and_roll_back(site):
     (prepare,) = section(UPGRADE, "Prepare")
     start_new, _ = section(UPGRADE, "Upgrade each node")
-    raise_two, raise_all = section(UPGRADE, "Raise the feature levels")
-    lower, start_old = section(UPGRADE, "Roll back")
+    raise_two, lower, raise_all = section(UPGRADE, "Raise the feature levels")
+    (start_old,) = section(UPGRADE, "Roll back")
     hosts = start_old_cluster(site)
     a = hosts[1]
 
