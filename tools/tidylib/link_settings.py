@@ -15,7 +15,7 @@ LITERAL = re.compile(r'"moldau\.link\.|#include "link_state/')
 # How many lines of a file may read them. Add no file, and raise no number.
 EXCEPTIONS = {
     # Which moldau.version the stored state needs.
-    "src/kraft/controller/internal/own_state.cc": 5,
+    "src/kraft/controller/internal/own_state.cc": 2,
     # Credentials stay out of traces, below any feature.
     "src/network/server/config_keys.cc": 1,
 }

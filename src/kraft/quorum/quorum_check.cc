@@ -104,6 +104,7 @@ rt::Task<> QuorumCheck::ask(PeerReport* report, rt::StopToken token) {
     report->silence = "that is a listener for clients, not a controller listener";
   } else if (cluster->error_code != wire::ErrorCode::kNone) {
     report->silence = "it responds with " + wire::to_string(cluster->error_code);
+    report->runs_old_release = is_of_old_release((*channel)->api_versions());
   } else {
     report->cluster_id = cluster->cluster_id;
     report->knows_leader = cluster->controller_id != base::kNoBroker;

@@ -35,12 +35,12 @@ struct LocalQuorumState {
 // What another controller has reported about itself.
 struct PeerReport {
   NamedNode node;
+  bool runs_old_release = false;  // also known of a peer that denies DescribeCluster
   // Why the peer gave no response, or which error it returned; empty on success. If this is set,
   // the fields below are empty.
   std::string silence;
   std::string cluster_id;
   bool knows_leader = false;
-  bool runs_old_release = false;
   // The ids in the peer's controller.quorum.voters; nullopt if it was not asked for them.
   std::optional<NodeIds> configured;
   // The address at which the peer lists a controller with this node's id, if it lists one.
