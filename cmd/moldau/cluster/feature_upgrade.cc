@@ -11,6 +11,7 @@
 #include "cmd/moldau/common/text_escape.h"
 #include "metadata/metadata_version.h"
 #include "survey/cluster_facts.h"
+#include "wire/known_phrases.h"
 #include "wire/update_features_request.h"
 #include "wire/update_features_response.h"
 
@@ -119,7 +120,7 @@ rt::Task<> print_losses(client::Cluster* cluster, wire::UpdateFeaturesRequest sa
   const auto response =
       co_await cluster->call_any<wire::UpdateFeaturesResponse>(safe, cluster->default_deadline());
   const std::string error = response ? response->error_message.value_or("") : "";
-  const std::size_t list = error.find("deletes: ");
+  const std::size_t list = error.find(wire::kDowngradeDeletes);
   if (list != std::string::npos)
     std::cerr << "The downgrade " << escaped(error.substr(list)) << "\n";
 }
@@ -151,7 +152,7 @@ rt::Task<int> change_features(client::Cluster* cluster, const FeatureUpgradeOpti
   if (is_refusal(*response) || std::ranges::count_if(response->results, is_refusal) > 0) {
     const std::string why = response->error_message.value_or("");
     if (!options->release.empty() &&
-        (why.contains("only supports") || why.contains("support this"))) {
+        (why.contains(wire::kOnlySupports) || why.contains(wire::kSupportThis))) {
       std::cerr
           << "No level was changed. Upgrade that node first, or remove it from the cluster.\n";
     }

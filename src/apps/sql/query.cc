@@ -113,8 +113,8 @@ struct Query::State {
   std::string hint_for(const std::string& message, std::string_view sql);
   Error explain_failure();
   bool lacks_decode(std::string_view message);
-  std::string place_of_culprit(const Table& table, const Row& row, std::string& schema) const;
-  Result<std::string> search_for_culprit(std::string& schema);
+  std::string place_of_culprit(const Table& table, const Row& row, std::string& advice) const;
+  Result<std::string> search_for_culprit(std::string& advice);
 
   internal::Context context;
   internal::Comparisons comparisons;
@@ -465,30 +465,32 @@ Query::~Query() = default;
 
 // Empty unless the row has the bytes for which a function failed.
 std::string Query::State::place_of_culprit(const Table& table, const Row& row,
-                                           std::string& schema) const {
+                                           std::string& advice) const {
   for (const internal::Column column : {internal::kValue, internal::kKey}) {
     const auto& bytes = column == internal::kKey ? row.record.key : row.record.value;
     if (!bytes || base::as_text(*bytes) != functions.culprit) continue;
     const char* name = column == internal::kKey ? "key" : "value";
     if (const std::optional<std::string> named = internal::schema_to_decode(row, column)) {
-      schema = fmt::format("it names the schema with the {}, and decode({}) gives it as JSON",
+      advice = fmt::format("; it names the schema with the {}, and decode({}) gives it as JSON",
                            *named, name);
+    } else if (!context.continuous) {
+      advice = fmt::format("; WHERE json_valid({}) leaves such records out", name);
     }
     return fmt::format("the {} at {}", name, place_of(table.topic(), row));
   }
   return {};
 }
 
-Result<std::string> Query::State::search_for_culprit(std::string& schema) {
+Result<std::string> Query::State::search_for_culprit(std::string& advice) {
   for (const internal::VirtualTables::Stopped& pass : tables.stopped) {
-    std::string place = place_of_culprit(*pass.table, *pass.row, schema);
+    std::string place = place_of_culprit(*pass.table, *pass.row, advice);
     if (!place.empty()) return place;
   }
   // GROUP BY and others compute after the pass, when no row knows where it came from.
   for (const std::unique_ptr<Table>& table : tables.tables) {
     const std::unique_ptr<internal::Rows> rows = TRY(table->reopen());
     while (const Row* row = rows != nullptr ? TRY(rows->next()) : nullptr) {
-      std::string place = place_of_culprit(*table, *row, schema);
+      std::string place = place_of_culprit(*table, *row, advice);
       if (!place.empty()) return place;
     }
   }
@@ -513,8 +515,8 @@ Error Query::State::explain_failure() {
   Error error = internal::last_error(database.get(), ErrorKind::kRecord).error();
   if (error.kind != ErrorKind::kRecord || context.rehearsing) return error;
   sqlite3_reset(statement.get());
-  std::string schema;
-  const std::string culprit = functions.culprit ? search_for_culprit(schema).value_or("") : "";
+  std::string advice;
+  const std::string culprit = functions.culprit ? search_for_culprit(advice).value_or("") : "";
   const bool undecoded = expects_decoding && lacks_decode(error.message);
   if (culprit.empty()) {
     if (functions.culprit && error.message == internal::kMalformedJson) {
@@ -527,14 +529,7 @@ Error Query::State::explain_failure() {
   } else if (error.message != internal::kMalformedJson) {
     error.message = "cannot decode " + culprit + ": " + error.message;
   } else {
-    error.message = culprit + " is not JSON";
-    if (!schema.empty()) {
-      error.message += "; " + schema;
-    } else if (!context.continuous) {
-      error.message +=
-          culprit.starts_with("the key") ? "; WHERE json_valid(key)" : "; WHERE json_valid(value)";
-      error.message += " leaves such records out";
-    }
+    error.message = culprit + " is not JSON" + advice;
   }
   if (undecoded || (context.continuous && own_errors.include(error.message)))
     error.kind = ErrorKind::kQuery;

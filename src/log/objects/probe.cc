@@ -12,7 +12,6 @@ namespace {
 
 constexpr int kProbeWriters = 4;
 constexpr int kProbeRaces = 3;
-constexpr const char* kUnsafeClause = " is not safe to use: ";
 constexpr const char* kConditionsRemedy =
     "; use a store that keeps the conditions If-Match and If-None-Match (Google Cloud Storage does "
     "not), or a file system with working locks";
@@ -73,12 +72,10 @@ rt::Task<Result<void>> run_races(rt::Loop* loop, Store* store, std::string key, 
 }  // namespace
 
 std::unexpected<Error> unsafe(const Store& store, std::string_view what) {
-  return internal::failure(Error::Kind::kRefused,
-                           store.url() + kUnsafeClause + std::string(what) + kConditionsRemedy);
-}
-
-bool is_unsafe(const Error& error) {
-  return error.kind == Error::Kind::kRefused && error.message.contains(kUnsafeClause);
+  return std::unexpected(Error{
+      .kind = Error::Kind::kRefused,
+      .message = store.url() + " is not safe to use: " + std::string(what) + kConditionsRemedy,
+      .is_unsafe = true});
 }
 
 std::string probe_key(rt::Loop& loop, const std::string& prefix) {

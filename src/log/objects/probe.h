@@ -14,7 +14,6 @@ namespace moldau::objects {
 
 // Returns the kRefused error for a store that was seen to violate the condition of a write.
 [[nodiscard]] std::unexpected<Error> unsafe(const Store& store, std::string_view what);
-[[nodiscard]] bool is_unsafe(const Error& error);
 
 // Returns a random key under the prefix.
 [[nodiscard]] std::string probe_key(rt::Loop& loop, const std::string& prefix);

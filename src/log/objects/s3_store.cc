@@ -108,7 +108,7 @@ class S3Store final : public Store {
       // A failed condition would pass for a race, and hide why the store takes no write.
       const bool hides_cause = written.error().kind == Error::Kind::kConditionFailed;
       if (!learnt && learnt.error().kind == Error::Kind::kRefused &&
-          (hides_cause || is_unsafe(learnt.error()))) {
+          (hides_cause || learnt.error().is_unsafe)) {
         co_return std::unexpected(learnt.error());
       }
     }
@@ -122,7 +122,7 @@ class S3Store final : public Store {
     auto etag = co_await learn_etag_form(key, limit);
     std::ignore = co_await remove(key, limit);
     if (!etag && etag.error().kind == Error::Kind::kRefused && client_.is_google()) {
-      co_return failure(Error::Kind::kRefused, etag.error().message + ". " + kGoogleUnsupported);
+      etag.error().message += std::string(". ") + kGoogleUnsupported;
     }
     if (!etag) co_return std::unexpected(std::move(etag.error()));
     // No outcome of this write makes a store unfit, so it is not worth a long wait.

@@ -65,6 +65,8 @@ struct Error {
   // Set with a kUnknown of put_if(), if the last attempt failed its condition and the object has
   // other content. If an earlier attempt was applied, another write has replaced it.
   bool is_overtaken = false;
+  // Set with a kRefused, if the store was seen to violate the condition of a write.
+  bool is_unsafe = false;
 };
 template <class T>
 using Result = std::expected<T, Error>;

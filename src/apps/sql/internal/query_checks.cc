@@ -117,9 +117,10 @@ class Grouping {
     if (std::ranges::any_of(groups_, [&](const Expr* one) { return same_expression(*one, expr); }))
       return;
     for (const Expr* child : expr.children()) search(*child, sees_aliases);
-    if (expr.is_arrow() && bare_.starts_with("the column") &&
+    if (expr.is_arrow() && bare_node_ != nullptr &&
         mentions(expr.operands[0], [&](const Expr& one) { return &one == bare_node_; })) {
       bare_ = fmt::format("the field {}", expr.operands[1]->text);
+      bare_node_ = nullptr;
     }
     if ((expr.kind != Expr::Kind::kColumn && expr.kind != Expr::Kind::kStar) || !bare_.empty() ||
         expr.is(Expr::Kind::kColumn, {"true", "false"})) {
@@ -137,7 +138,7 @@ class Grouping {
   const syntax::Core* core_;
   std::vector<const Expr*> groups_;
   std::vector<const Expr*> aggregates_;
-  const Expr* bare_node_ = nullptr;
+  const Expr* bare_node_ = nullptr;  // set while bare_ names a whole column
   std::string bare_;
 };
 

@@ -22,6 +22,7 @@
 #include "wire/offsets_digest_tag.h"
 #include "wire/streams_group_heartbeat_request.h"
 #include "wire/streams_group_heartbeat_response.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::linker {
 namespace {
@@ -131,10 +132,7 @@ rt::Task<client::ClientResult<TopicErrors>> commit_once(client::Cluster* own, Gr
   request.unknown_tags = wire::copied_offset_tags(commit.copied);
   if (commit.last) request.unknown_tags.push_back({.tag = wire::kLastCopyTag, .bytes = {}});
   for (auto& [id, committed] : commit.offsets) {
-    if (request.topics.empty() || request.topics.back().name != id.topic) {
-      request.topics.emplace_back().name = id.topic;
-    }
-    auto& partition = request.topics.back().partitions.emplace_back();
+    auto& partition = wire::entry_of_topic(request.topics, id.topic).partitions.emplace_back();
     partition.partition_index = id.partition;
     partition.committed_offset = committed.offset;
     partition.committed_metadata = std::move(committed.metadata);

@@ -11,6 +11,7 @@
 #include "wire/delete_records_request.h"
 #include "wire/delete_records_response.h"
 #include "wire/link_commands.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::linker {
 namespace {
@@ -39,8 +40,8 @@ rt::Task<TopicErrors> trim_mirrors(client::Cluster* own, broker::ImagePtr image,
       const base::Offset start = offsets[static_cast<std::size_t>(index.value())];
       if (start == base::kNoOffset) continue;
       auto& topics = requests[partition.leader].topics;
-      if (topics.empty() || topics.back().name != name) topics.emplace_back().name = name;
-      topics.back().partitions.push_back({.partition_index = index, .offset = start});
+      wire::entry_of_topic(topics, name)
+          .partitions.push_back({.partition_index = index, .offset = start});
     }
   }
   rt::CallAll<client::ClientResult<wire::DeleteRecordsResponse>> calls(own->loop());

@@ -199,7 +199,7 @@ class MirrorSink final : public Sink {
     // A skipped gap aborts them all.
     if (partition->log()->end_offset() != end) co_return purged;
     const std::int16_t newest = pull_->target.source_id.is_zero()
-                                    ? kFetchByNameVersion
+                                    ? wire::kFetchByNameVersion
                                     : wire::FetchRequest::kStableVersion;
     const std::int16_t version =
         channel->common_version(wire::ApiKey::kFetch, wire::FetchRequest::kMinVersion, newest)

@@ -16,6 +16,7 @@
 #include "rt/call_all.h"
 #include "rt/sleep.h"
 #include "wire/offset_for_leader_epoch_request.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::linker {
 namespace {
@@ -61,12 +62,10 @@ rt::Task<> ask_about(client::Cluster* source, const std::vector<PullRef>* pulls)
     const client::PartitionInfo* info = leader_of(*source, pull->target);
     if (info == nullptr || pull->last.epoch == base::kNoLeaderEpoch) continue;
     auto& topics = requests[info->leader].topics;
-    if (topics.empty() || topics.back().topic != pull->target.source_name) {
-      topics.emplace_back().topic = pull->target.source_name;
-    }
-    topics.back().partitions.push_back({.partition = pull->target.id.partition,
-                                        .current_leader_epoch = info->leader_epoch,
-                                        .leader_epoch = pull->last.epoch});
+    wire::entry_of_topic(topics, pull->target.source_name)
+        .partitions.push_back({.partition = pull->target.id.partition,
+                               .current_leader_epoch = info->leader_epoch,
+                               .leader_epoch = pull->last.epoch});
   }
   rt::CallAll<EpochEnds> calls(source->loop());
   for (auto& [leader, request] : requests) {

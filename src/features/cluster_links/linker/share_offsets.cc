@@ -12,6 +12,7 @@
 #include "wire/list_groups_request.h"
 #include "wire/list_groups_response.h"
 #include "wire/share_tags.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::linker {
 namespace {
@@ -117,11 +118,8 @@ rt::Task<wire::ErrorCode> set_share_starts(client::Cluster* own, base::GroupId g
   request.group_id = std::move(group);
   request.unknown_tags = wire::copied_offset_tags(true);
   for (const auto& [id, start] : starts) {
-    if (request.topics.empty() || request.topics.back().topic_name != id.topic) {
-      request.topics.emplace_back().topic_name = id.topic;
-    }
-    request.topics.back().partitions.push_back(
-        {.partition_index = id.partition, .start_offset = start});
+    wire::entry_of_topic(request.topics, id.topic)
+        .partitions.push_back({.partition_index = id.partition, .start_offset = start});
   }
   const auto told = co_await own->call_broker<wire::AlterShareGroupOffsetsResponse>(
       coordinator, std::move(request));

@@ -7,6 +7,7 @@
 
 #include "base/base64.h"
 #include "base/result.h"
+#include "client/list_offsets.h"
 #include "client/login.h"
 #include "linker/key_file.h"
 #include "rt/call_all.h"
@@ -15,8 +16,6 @@
 #include "wire/describe_log_dirs_response.h"
 #include "wire/fetch_request.h"
 #include "wire/link_commands.h"
-#include "wire/list_offsets_request.h"
-#include "wire/list_offsets_response.h"
 
 namespace moldau::linker {
 namespace {
@@ -83,21 +82,17 @@ std::expected<std::shared_ptr<const client::Login>, std::string> login_of(
   return std::make_shared<const client::Login>(std::move(login), "link " + link.name);
 }
 
-void take_offsets(client::Cluster& cluster, const wire::ListOffsetsResponse& response, bool by_time,
+void take_offsets(client::Cluster& cluster, const client::ListedOffsets& listed, bool by_time,
                   links::EndsByTopic& found) {
-  for (const auto& topic : response.topics) {
-    const auto offsets = found.find(topic.name);
-    for (const auto& partition : topic.partitions) {
-      if (partition.error_code == wire::ErrorCode::kUnknownLeaderEpoch) {
-        cluster.accept_older_epochs(topic.name);
-      }
-      const auto index = static_cast<std::size_t>(partition.partition_index.value());
-      if (offsets != found.end() && index < offsets->second.size() &&
-          partition.error_code == wire::ErrorCode::kNone) {
-        const bool has_none = by_time && partition.offset == base::kNoOffset;
-        offsets->second[index] = has_none ? base::Offset(INT64_MAX) : partition.offset;
-      }
+  for (const auto& [id, told] : listed) {
+    if (!told && told.error().code == wire::ErrorCode::kUnknownLeaderEpoch) {
+      cluster.accept_older_epochs(id.topic);
     }
+    const auto offsets = found.find(id.topic);
+    const auto index = static_cast<std::size_t>(id.partition.value());
+    if (!told || offsets == found.end() || index >= offsets->second.size()) continue;
+    const bool has_none = by_time && told->offset == base::kNoOffset;
+    offsets->second[index] = has_none ? base::Offset(INT64_MAX) : told->offset;
   }
 }
 
@@ -185,32 +180,24 @@ rt::Task<links::EndsByTopic> offsets_at(client::Cluster* cluster,
                                         std::vector<base::TopicName> topics, Edge edge,
                                         std::map<base::TopicName, base::Timestamp> since) {
   links::EndsByTopic found;
-  std::map<base::BrokerId, wire::ListOffsetsRequest> requests;
+  const base::Timestamp of_edge =
+      edge == Edge::kStart ? wire::kEarliestTimestamp : wire::kLatestTimestamp;
+  client::QueriesByLeader queries;
   for (const base::TopicName& name : topics) {
     const client::TopicInfo* info = cluster->cached_topic(name);
     if (info == nullptr) continue;
     found[name].assign(info->partitions.size(), base::kNoOffset);
     for (std::size_t i = 0; i < info->partitions.size(); ++i) {
       if (info->partitions[i].leader == base::kNoBroker) continue;
-      auto& asked = requests[info->partitions[i].leader].topics;
-      if (asked.empty() || asked.back().name != name) asked.emplace_back().name = name;
-      auto& partition = asked.back().partitions.emplace_back();
-      partition.partition_index = base::PartitionIndex(static_cast<std::int32_t>(i));
-      partition.current_leader_epoch = info->partitions[i].leader_epoch;
-      partition.timestamp = base::Timestamp(edge == Edge::kStart ? -2 : -1);
-      if (since.contains(name)) partition.timestamp = since.at(name);
+      queries[info->partitions[i].leader].push_back(
+          {.partition = {name, base::PartitionIndex(static_cast<std::int32_t>(i))},
+           .timestamp = since.contains(name) ? since.at(name) : of_edge,
+           .leader_epoch = info->partitions[i].leader_epoch});
     }
   }
-  rt::CallAll<client::ClientResult<wire::ListOffsetsResponse>> calls(cluster->loop());
-  for (auto& [leader, request] : requests) {
-    request.replica_id = base::kNoBroker;
-    request.isolation_level = edge == Edge::kStableEnd ? 1 : 0;
-    calls.add(cluster->loop(),
-              cluster->call_broker<wire::ListOffsetsResponse>(leader, std::move(request)));
-  }
-  for (const auto& response : co_await calls) {
-    if (response) take_offsets(*cluster, *response, !since.empty(), found);
-  }
+  const auto listed =
+      co_await client::list_offsets(cluster, std::move(queries), edge == Edge::kStableEnd);
+  take_offsets(*cluster, listed, !since.empty(), found);
   co_return found;
 }
 
@@ -232,7 +219,7 @@ rt::Task<std::expected<links::Batches, std::string>> fetch_batches(client::Clust
   asked.fetch_offset = wanted.from;
   asked.partition_max_bytes = wanted.bytes_max;
   co_return batches_in(co_await cluster->call_broker<wire::FetchResponse>(
-      info->partitions[index].leader, std::move(request), kFetchByNameVersion));
+      info->partitions[index].leader, std::move(request), wire::kFetchByNameVersion));
 }
 
 std::expected<links::Batches, std::string> batches_in(

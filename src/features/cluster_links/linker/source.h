@@ -17,6 +17,7 @@
 #include "replication/replica_manager.h"
 #include "rt/scope.h"
 #include "wire/fetch_response.h"
+#include "wire/special_values.h"
 
 namespace moldau::linker {
 
@@ -81,9 +82,6 @@ rt::Task<links::EndsByTopic> offsets_at(client::Cluster* cluster,
 // cluster.
 rt::Task<std::int64_t> size_on_disk(client::Cluster* cluster, base::BrokerId broker,
                                     base::TopicPartition id);
-
-// The last version of Fetch that identifies topics by name.
-inline constexpr std::int16_t kFetchByNameVersion = 12;
 
 struct WantedBatches {
   base::TopicName topic;

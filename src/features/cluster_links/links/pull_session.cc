@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "wire/topic_entry.h"
+
 namespace moldau::links {
 namespace {
 
@@ -47,11 +49,7 @@ void PullSession::forget_unwanted(wire::FetchRequest& request) {
       continue;
     }
     const auto& [id, name, partition] = at->first;
-    if (forgotten.empty() || forgotten.back().topic_id != id || forgotten.back().topic != name) {
-      forgotten.emplace_back().topic = name;
-      forgotten.back().topic_id = id;
-    }
-    forgotten.back().partitions.push_back(partition);
+    wire::entry_of_topic(forgotten, name, id).partitions.push_back(partition);
     at = entries_.erase(at);
   }
 }

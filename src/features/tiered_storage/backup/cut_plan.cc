@@ -6,6 +6,7 @@
 
 #include "backup/backup_file.h"
 #include "replication/topic_lookup.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::backup {
 namespace {
@@ -28,10 +29,7 @@ void set_group_to_cut(wire::TierGroups::Group& group, const wire::Cut::Group& th
   for (auto& [id, one] : offsets) {
     // The group had no offset there at the cut.
     if (one.transactional && !uncut.contains(id.topic_id)) continue;
-    if (group.topics.empty() || group.topics.back().topic_id != id.topic_id) {
-      group.topics.push_back({.topic_id = id.topic_id});
-    }
-    group.topics.back().partitions.push_back(std::move(one));
+    wire::entry_of_topic(group.topics, id.topic_id).partitions.push_back(std::move(one));
   }
 }
 

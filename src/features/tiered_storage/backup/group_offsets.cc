@@ -20,6 +20,7 @@
 #include "rt/call.h"
 #include "rt/call_all.h"
 #include "wire/tier_groups.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::backup {
 namespace {
@@ -102,11 +103,8 @@ void keep_starts(const metadata::Image& image, const std::vector<coord::ShareSta
   for (const coord::ShareStart& start : starts) {
     const metadata::Topic* topic = image.topic(start.place.topic_id);
     if (topic == nullptr) continue;
-    if (group.topics.empty() || group.topics.back().topic_id != topic->id) {
-      group.topics.push_back({.name = topic->name, .topic_id = topic->id});
-    }
-    group.topics.back().partitions.push_back(
-        {.partition_index = start.place.partition, .offset = start.offset});
+    wire::entry_of_topic(group.topics, topic->name, topic->id)
+        .partitions.push_back({.partition_index = start.place.partition, .offset = start.offset});
   }
 }
 

@@ -92,12 +92,12 @@ rt::Task<std::string> StoreProof::check_conditions(rt::StopToken token) {
         {.token = token, .timeout = kProofTimeout});
     if (probed) {
       ++probes_passed_;
-    } else if (objects::is_unsafe(probed.error()) && probes_passed_ > 0) {
+    } else if (probed.error().is_unsafe && probes_passed_ > 0) {
       final_refusal_ =
           probed.error().message +
           ". It keeps them only at times, so this broker probes it again only after a restart";
     } else {
-      was_unsafe_ = was_unsafe_ || objects::is_unsafe(probed.error());
+      was_unsafe_ = was_unsafe_ || probed.error().is_unsafe;
       found_full_ = !was_unsafe_ && probed.error().kind == objects::Error::Kind::kFull;
       co_return probed.error().message + (found_full_ ? tiering::kFullStore : "");
     }

@@ -7,6 +7,7 @@
 #include "controller/internal/rack_checks.h"
 #include "metadata/moldau_version.h"
 #include "metadata/node_kind.h"
+#include "wire/known_phrases.h"
 
 namespace moldau::controller {
 namespace {
@@ -35,10 +36,10 @@ std::optional<std::string> not_supported_by(std::string_view who,
                                             std::int16_t level) {
   if (range.contains(level)) return std::nullopt;
   if (range == metadata::FeatureRange{}) {
-    return std::string(who) + " does not support this feature.";
+    return std::string(who) + " does not " + std::string(wire::kSupportThis) + " feature.";
   }
-  return std::string(who) + " only supports versions " + std::to_string(range.min) + "-" +
-         std::to_string(range.max);
+  return std::string(who) + " " + std::string(wire::kOnlySupports) + " versions " +
+         std::to_string(range.min) + "-" + std::to_string(range.max);
 }
 
 metadata::FeatureRange range_of(const metadata::Features& features, std::string_view name) {
@@ -83,8 +84,8 @@ std::optional<std::string> reason_not_supported(const View& view, std::string_vi
   }
   for (const auto voter : view.settings.voters) {
     if (voter == view.settings.node_id || view.image().controllers().contains(voter)) continue;
-    return "controller " + std::to_string(voter.value()) +
-           " has not registered, and may not support this feature";
+    return "controller " + std::to_string(voter.value()) + " has not registered, and may not " +
+           std::string(wire::kSupportThis) + " feature";
   }
   return std::nullopt;
 }

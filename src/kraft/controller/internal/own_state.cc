@@ -14,6 +14,7 @@
 #include "metadata/kafka_tier.h"
 #include "metadata/moldau_version.h"
 #include "metadata/node_kind.h"
+#include "wire/known_phrases.h"
 
 namespace moldau::controller {
 namespace {
@@ -314,9 +315,8 @@ ApiError prepare_own_level(const View& view, std::int16_t level, bool downgrade,
   drop_era(view, records);
   const std::string losses = drop_own_state(view, records);
   if (unsafe || losses.empty()) return {};
-  return refusal(
-      "Only an unsafe downgrade (--unsafe) lowers moldau.version to 0 now. It deletes: " + losses +
-      ".");
+  return refusal("Only an unsafe downgrade (--unsafe) lowers moldau.version to 0 now. It " +
+                 std::string(wire::kDowngradeDeletes) + losses + ".");
 }
 
 }  // namespace moldau::controller

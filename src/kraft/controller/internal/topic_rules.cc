@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "config/protection.h"
 #include "config/protection_rules.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/own_state.h"
@@ -61,8 +62,9 @@ ApiError check_protected_change(const Context& context, const TopicProposal& cha
       change.name != config::kAuditTopic && config::protection_of(after).is_protected() &&
       !config::protection_of(before).is_protected()) {
     return {.code = wire::ErrorCode::kPolicyViolation,
-            .message = "The cluster reserves " + std::string(change.name) +
-                       ", so it can have no moldau.retention.* setting. Of the reserved topics "
+            .message = "The cluster reserves " + std::string(change.name) + ", so it can have no " +
+                       std::string(config::kProtectionKeyPrefix) +
+                       "* setting. Of the reserved topics "
                        "only the audit trail can be protected."};
   }
   auto refusal = config::check_protection(
