@@ -43,6 +43,4 @@ inline constexpr const char* kCheckWithAllTopics =
 // In quotes, if a shell would not read it as that one word.
 [[nodiscard]] std::string shell_word(const std::string& word);
 
-[[nodiscard]] std::string counted(std::size_t count, std::string_view one, std::string_view many);
-
 }  // namespace moldau::survey

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/text.h"
 #include "controller/internal/debt_notes.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/own_state.h"
@@ -406,8 +407,8 @@ Upkeep Controller::tick(const Context& context) {
       next_rebalance_ = context.now + as_duration(timing.leader_imbalance_check_interval);
     }
     if (!upkeep.records.empty()) {
-      upkeep.note = "moves " + std::to_string(upkeep.records.size()) +
-                    " leadership(s) back to preferred replicas";
+      upkeep.note = "moves " + base::counted(upkeep.records.size(), "leadership") +
+                    " back to preferred replicas";
       return upkeep;
     }
   }
@@ -417,8 +418,9 @@ Upkeep Controller::tick(const Context& context) {
       next_unclean_ = context.now + as_duration(timing.unclean_election_interval);
     }
     if (!upkeep.records.empty()) {
-      upkeep.note = "elects " + std::to_string(upkeep.records.size()) +
-                    " leader(s) that are not in sync, since nobody else is there";
+      upkeep.note = "elects " +
+                    base::counted(upkeep.records.size(), "leader that is", "leaders that are") +
+                    " not in sync, since nobody else is there";
       return upkeep;
     }
   }
@@ -450,14 +452,15 @@ Upkeep Controller::tend_tokens(const Context& context) {
   }
   tokens_redated_ = context.time_agreed && upkeep.records.empty();
   if (!upkeep.records.empty()) {
-    upkeep.note = "dates back " + std::to_string(upkeep.records.size()) +
-                  " token(s) that were issued by a clock that was ahead";
+    upkeep.note = "dates back " +
+                  base::counted(upkeep.records.size(), "token that was", "tokens that were") +
+                  " issued by a clock that was ahead";
   } else if (context.now >= next_token_sweep_) {
     upkeep.records = sweep_tokens(view(), context.wall_now - context.doubt.count());
     if (upkeep.records.size() < kRecordsInDecisionMax) {
       next_token_sweep_ = context.now + as_duration(settings_.tokens.sweep_interval);
     }
-    upkeep.note = "removes " + std::to_string(upkeep.records.size()) + " expired token(s)";
+    upkeep.note = "removes " + base::counted(upkeep.records.size(), "expired token");
   }
   return upkeep;
 }

@@ -1,5 +1,6 @@
 #include "quorum/feature_levels.h"
 
+#include "base/text.h"
 #include "metadata/metadata_version.h"
 #include "metadata/moldau_version.h"
 #include "metadata/node_kind.h"
@@ -33,8 +34,7 @@ std::optional<std::string> unserved_levels_problem(const LevelsByFeature& levels
   for (const auto& [name, level] : levels) {
     const metadata::FeatureRange served = metadata::supported_range(name);
     if (served.contains(level)) continue;
-    unserved += (unserved.empty() ? "" : ", ") + name + "=" + std::to_string(level) +
-                " (served: up to " + std::to_string(served.max) + ")";
+    base::append_listed(unserved, fmt::format("{}={} (served: up to {})", name, level, served.max));
   }
   if (unserved.empty()) return std::nullopt;
   return "the cluster has finalized feature levels that this version of Moldau does not serve: " +

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "base/text.h"
 #include "metadata/node_kind.h"
 
 namespace moldau::broker {
@@ -14,11 +15,7 @@ constexpr std::string_view kHowToGrow =
     "it, and add it with moldau quorum add";
 
 std::string ids_text(const NodeIds& ids) {
-  std::string text;
-  for (const base::BrokerId id : ids) {
-    text += (text.empty() ? "" : ",") + std::to_string(id.value());
-  }
-  return text.empty() ? "none" : text;
+  return ids.empty() ? "none" : base::join(ids, ",", &base::BrokerId::value);
 }
 
 bool of_other_cluster(const LocalQuorumState& own, const PeerReport& peer) {

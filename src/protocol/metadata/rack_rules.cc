@@ -4,6 +4,7 @@
 #include <set>
 #include <variant>
 
+#include "base/text.h"
 #include "config/link_settings.h"
 #include "config/rack_settings.h"
 #include "config/table.h"
@@ -89,10 +90,8 @@ std::string rack_shortage(std::span<const base::BrokerId> members, const RackOf&
     names.insert(of_regions ? region_of(rack_of(id)) : rack_of(id));
   }
   names.erase("");
-  std::string listed;
-  for (const std::string_view name : names) listed.append(listed.empty() ? "" : ", ").append(name);
-  return "in " + std::to_string(names.size()) + (of_regions ? " region" : " rack") +
-         (names.size() == 1 ? "" : "s") + (names.empty() ? "" : " (" + listed + ")") + ", but " +
+  return "in " + base::counted(names.size(), of_regions ? "region" : "rack") +
+         (names.empty() ? "" : " (" + base::join(names) + ")") + ", but " +
          std::string(of_regions ? config::kMinRegionsKey : config::kMinRacksKey) + " is " +
          std::to_string(of_regions ? minimum.regions : minimum.racks);
 }

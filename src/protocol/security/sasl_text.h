@@ -18,7 +18,4 @@ namespace moldau::security {
   return parts;
 }
 
-[[nodiscard]] std::string ascii_lower(std::string_view text);
-[[nodiscard]] std::string_view without_blanks(std::string_view text);
-
 }  // namespace moldau::security

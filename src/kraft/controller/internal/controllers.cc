@@ -1,5 +1,6 @@
 #include <utility>
 
+#include "base/text.h"
 #include "controller/bootstrap.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/own_state.h"
@@ -116,8 +117,9 @@ Upkeep activation(const View& view, std::span<const metadata::Record> bootstrap)
     unify_min_isr(View(empty, view.settings, view.sessions), upkeep.records);
   }
   if (transactions) put(wire::EndTransactionRecord());
-  upkeep.note = "the metadata log is empty: writes " + std::to_string(bootstrap.size()) +
-                " bootstrap record(s) at metadata.version " + std::to_string(level);
+  upkeep.note = "the metadata log is empty: writes " +
+                base::counted(bootstrap.size(), "bootstrap record") + " at metadata.version " +
+                std::to_string(level);
   return upkeep;
 }
 
