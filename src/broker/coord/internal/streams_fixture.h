@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/text.h"
 #include "coord/internal/consumer_fixture.h"
 #include "coord/internal/streams_record.h"
 
@@ -32,13 +33,10 @@ inline TasksAsked::Topology counting_topology() {
 }
 
 // "0_1 1_1 s1_0": active copies, then standbys.
-inline std::string shown(const TaskCopies& copies) {
-  std::string text;
-  for (const TaskCopy& copy : copies) {
-    text += std::string(text.empty() ? "" : " ") + (copy.role == TaskRole::kActive ? "" : "s") +
-            *copy.task.subtopology + "_" + std::to_string(copy.task.partition.value());
-  }
-  return text;
+return base::join(copies, " ", [](const TaskCopy& copy) {
+  return (copy.role == TaskRole::kActive ? "" : "s") + *copy.task.subtopology + "_" +
+         std::to_string(copy.task.partition.value());
+});
 }
 
 class StreamsTest : public ConsumersTest {
@@ -121,8 +119,8 @@ class StreamsTest : public ConsumersTest {
   static std::string statuses(const TasksHeard& response) {
     std::string text;
     for (const auto& status : response.status.value_or(std::vector<TasksHeard::Status>())) {
-      text += (text.empty() ? "" : " | ") + std::to_string(status.status_code) + " " +
-              status.status_detail;
+      base::append_listed(text, std::to_string(status.status_code) + " " + status.status_detail,
+                          " | ");
     }
     return text;
   }

@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "base/number_text.h"
+#include "base/text.h"
 #include "config/link_settings.h"
 #include "record/compare.h"
 #include "record/linked.h"
@@ -134,12 +135,9 @@ std::vector<std::int64_t> numbers_in(std::string_view text) {
 }
 
 std::string numbers_text(std::initializer_list<std::int64_t> numbers) {
-  std::string text;
-  for (const std::int64_t number : numbers) {
-    text += text.empty() ? "" : ":";
-    text += std::to_string(std::clamp<std::int64_t>(number, -1, kStoredNumberMax));
-  }
-  return text;
+  return base::join(numbers, ":", [](std::int64_t number) -> std::int64_t {
+    return std::clamp<std::int64_t>(number, -1, kStoredNumberMax);
+  });
 }
 
 Continuity judge_continuity(const BatchFingerprint& last, const SourcePartitionInfo& shown) {

@@ -195,9 +195,7 @@ std::string drop_own_state(const View& view, std::vector<metadata::Record>& reco
 
 std::string first_of_names(const std::vector<std::string_view>& names) {
   constexpr std::size_t kNamedMax = 20;
-  if (names.size() <= kNamedMax) return base::join(names);
-  return base::join(std::span(names).first(kNamedMax)) + " and " +
-         std::to_string(names.size() - kNamedMax) + " more";
+  return base::join_some(names, kNamedMax);
 }
 
 ApiError check_level_for(const View& view, std::string_view what, std::string_view checked) {
