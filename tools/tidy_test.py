@@ -46,6 +46,7 @@ TABLE = """# Modules
 HEADER = "// What it is.\n#pragma once\n"
 FOREIGN_PATH = "/" + "home/somebody/x"
 OUTSIDE = ".." + "/shared/x"
+PLURAL = 'auto a = b + " topic(s) differ";\n'
 REMINDER = "TO" + "DO"
 
 
@@ -162,6 +163,13 @@ CASES = {
     "header of streams": ("ban", "src/shell/a.cc", "#include <iostream>\n"),
     "header of streams in cmd": (None, "cmd/tool/a.cc", "#include <iostream>\n"),
     "sockets": ("ban", "src/shell/a.cc", "#include <sys/socket.h>\n"),
+    "join by hand": ("ban", "src/core/a.cc", 'void f() { a += (a.empty() ? "" : ", ") + b; }\n'),
+    "join by index": ("ban", "cmd/tool/a.cc", 'void f() { a += (i == 0 ? "" : ",") + b; }\n'),
+    "join in two steps": ("ban", "src/core/a.cc", 'void f() {\n  if (!a.empty()) a += "; ";\n}\n'),
+    "optional clause": (None, "src/core/a.cc", 'void f() { a += (b.empty() ? "" : " ") + b; }\n'),
+    "plural in brackets": ("ban", "src/core/a.cc", PLURAL),
+    "Kafka's plural in a test": (None, "src/core/a_test.cc", PLURAL),
+    "call that looks like a plural": (None, "src/core/a.cc", 'auto a = "b" + f(s) + "c";\n'),
     "reminder": ("reminder", "src/core/a.cc", f"// {REMINDER}: later\n"),
     "long file": ("file-length", "src/core/a.cc", "int a;\n" * 801),
     "file at the limit": (None, "src/core/a.cc", "int a;\n" * 800),
@@ -423,6 +431,11 @@ DANGERS = {
 }
 
 
+def in_exempt_file(root):
+    write(root, "src/core/a.cc", PLURAL)
+    write(root, tidy.bans.LINT_EXEMPT, "src/core/a.cc\n")
+
+
 def run():
     for name, (is_reported, *case) in DANGERS.items():
         yield name, "danger" if is_reported else None, with_danger(*case)
@@ -431,6 +444,7 @@ def run():
     for name, (is_reported, *case) in PROMISES.items():
         yield name, "promise" if is_reported else None, findings(with_promises(*case))
     yield "page outside the index", "reference", findings(with_unlisted_page)
+    yield "plural in an exempt file", None, findings(in_exempt_file)
     yield "clean tree", None, findings(lambda root: None)
     for name, (rule, path, text) in CASES.items():
         change = lambda root, path=path, text=text: write(root, path, text)  # noqa: E731
@@ -445,7 +459,7 @@ def run():
 
 def never_planted(messages):
     """Bans that no case above reaches: such a ban could be broken and nobody would see."""
-    for ban in [*tidy.bans.CALLS, *tidy.bans.INCLUDES]:
+    for ban in [*tidy.bans.CALLS, *tidy.bans.INCLUDES, *tidy.bans.TEXTS]:
         if not any(message.endswith(ban.instead) for message in messages):
             yield ban
 

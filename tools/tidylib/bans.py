@@ -82,6 +82,19 @@ INCLUDES = [
         "use fmt/core.h: it costs half the compile time", ("base/trace.cc",)),
 ]
 
+# These look at string literals too, in the product's files that LINT_EXEMPT does not list.
+LINT_EXEMPT = "tools/lint_exempt.txt"
+SEPARATOR = r'"(?: ?[,;:|&/.]+ ?| | or | and )"'
+TEXTS = [
+    Ban(rf'\b(\w+)(?: \+= |\.append\().*\b\1(?:\.|->)empty\(\) \? "" : {SEPARATOR}'
+        rf'|== 0 \? "" : {SEPARATOR}|> 0 \? {SEPARATOR} : ""'
+        rf'|if \(!(\w+)\.empty\(\)\) \2 \+= {SEPARATOR};',
+        "use base::join or base::append_listed (base/text.h)"),
+    Ban(r'(?<= )[A-Za-z]+\(e?s\)(?=[^"]*"(?:[^"]*"[^"]*")*[^"]*$)',  # before a closing quote
+        "use base::counted (base/text.h)",
+        unless="The group has described topic"),  # Kafka's own message
+]
+
 # Heavy or unique includes: at most this many files may have them.
 AT_MOST = {
     "fmt/format-inl.h": 1,
@@ -116,6 +129,19 @@ def check(source, modules):
             if exact and applies(ban, source, module):
                 yield Finding(source.path, number, "ban",
                               f"<{target}> in {module.name}: {ban.instead}")
+
+
+def check_texts(source, exempt):
+    is_product = source.is_cpp and not source.is_test and source.path.startswith(("src/", "cmd/"))
+    if not is_product or source.path in exempt:
+        return
+    for number, line in enumerate(source.lines, 1):
+        if '"' not in line or line.lstrip().startswith("//"):
+            continue
+        for ban in TEXTS:
+            found = re.search(ban.pattern, line)
+            if found and not re.search(ban.unless, line):
+                yield Finding(source.path, number, "ban", f"`{found.group(0)}`: {ban.instead}")
 
 
 def check_reminders(source):
