@@ -61,7 +61,7 @@ class Login(Connection):
         self.say(client.wrap(choice), has_reply=False)
         return self
 
-    def user(self):
+    def owner(self):
         """Whom the cluster takes this connection for: the owner of a token that it asks for."""
         made = self.call("CreateDelegationToken", 1, renewers=[], max_lifetime_ms=-1)
         expect(made["error_code"] == 0, f"CreateDelegationToken: error {made['error_code']}")
@@ -71,6 +71,6 @@ class Login(Connection):
 def user_at(address, cache, **options):
     """None when the login is refused."""
     try:
-        return Login(address).kerberos(cache, **options).user()
+        return Login(address).kerberos(cache, **options).owner()
     except RefusedError:
         return None

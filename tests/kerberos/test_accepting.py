@@ -207,7 +207,7 @@ def test_a_client_logs_in_again(folder):
         alice, bob = tickets(kdc, "alice"), tickets(kdc, "bob")
         expect(Login(node.at["KRB"]).kerberos(alice).lifetime == 0, "the session has an end")
         again = Login(node.at["LONG"]).kerberos(alice).kerberos(alice)
-        expect(again.lifetime == 600000 and again.user() == "alice", f"{again.lifetime}")
+        expect(again.lifetime == 600000 and again.owner() == "alice", f"{again.lifetime}")
         expect_refusal("Cannot change principals", Login(node.at["LONG"]).kerberos(alice).kerberos,
                        bob)
         short = Login(node.at["SHORT"]).kerberos(alice)
