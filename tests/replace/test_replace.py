@@ -87,7 +87,7 @@ def use_moldau_as_controller(cluster, ours):
     cluster.run("topic", "create", "posted", "--partitions", 3, via=kafka)
     cluster.wait_for_full_isr("posted")
     said = cluster.run("config", "set", "topic", "posted", "moldau.residency=eu", status=1).stderr
-    expect("Apache Kafka would drop it" in said, said)
+    expect("needs moldau.version 9" in said and "runs Apache Kafka" in said, said)
     # Kafka would take the record for one of the node, which may do anything.
     partition = [each["leader"] for each in cluster.partitions("posted")].index(kafka.id)
     refused = post(cluster, ours, "app", partition)

@@ -33,10 +33,11 @@ inline TasksAsked::Topology counting_topology() {
 }
 
 // "0_1 1_1 s1_0": active copies, then standbys.
-return base::join(copies, " ", [](const TaskCopy& copy) {
-  return (copy.role == TaskRole::kActive ? "" : "s") + *copy.task.subtopology + "_" +
-         std::to_string(copy.task.partition.value());
-});
+inline std::string shown(const TaskCopies& copies) {
+  return base::join(copies, " ", [](const TaskCopy& copy) {
+    return (copy.role == TaskRole::kActive ? "" : "s") + *copy.task.subtopology + "_" +
+           std::to_string(copy.task.partition.value());
+  });
 }
 
 class StreamsTest : public ConsumersTest {
