@@ -38,6 +38,7 @@ def a_file_is_refused_before_its_first_record(client):
     for options, content, causes in (
             (["--csv"], table.encode("cp1252"), (b"UTF-8 in line 30002;", TO_UTF8, b"CSV UTF-8")),
             (["--csv"], table.encode("utf-16-le"), (b"zero byte in line 1,", b"-f UTF-16LE")),
+            (["--csv"], table.encode("utf-16-be"), (b"zero byte in line 1,", b"-f UTF-16BE")),
             (["--csv"], table.encode("utf-32"), (b"-f UTF-32",)),
             (["--csv"], b"PK\3\4\x14\0\6\0", (b"workbook",)),
             (["--csv"], wide[:-1], (b"UTF-16, but line 30002 has",)),

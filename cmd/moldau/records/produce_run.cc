@@ -445,7 +445,8 @@ void ProduceRun::check_line(const LineInput& input, std::string_view line,
       !std::exchange(warned_of_zero_, true)) {
     warn(input.place(),
          "the line has a zero byte, as UTF-16 without a byte order mark has, and is sent as it is; "
-         "convert such text with iconv -f UTF-16LE -t UTF-8, or give --raw for binary data");
+         "convert such text with iconv -f UTF-16LE -t UTF-8, or -f UTF-16BE if its first byte is "
+         "zero. For binary data, give --raw");
   }
   if (plan_.key_separator.empty()) return;
   // With a schema the parts of a line are JSON, whose strings have quotes too.

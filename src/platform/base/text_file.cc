@@ -92,7 +92,7 @@ std::string TextDecoder::fault(bool is_zero) const {
   if (is_zero) {
     return fmt::format(
         "has a zero byte in line {}, as UTF-16 without a byte order mark has; convert it from its "
-        "encoding, as with iconv -f UTF-16LE -t UTF-8",
+        "encoding, as with iconv -f UTF-16LE -t UTF-8, or -f UTF-16BE if its first byte is zero",
         line);
   }
   if (encoding_ == TextEncoding::kBytes) {
