@@ -50,7 +50,9 @@ TEST_P(HoldsAndWaits, OnlyACommandLowersTheLevelAndOnlyWithoutTheSetting) {
   ASSERT_EQ(set(), "");
   EXPECT_EQ(level(), 9);
   EXPECT_EQ(register_kafka(), ErrorCode::kUnsupportedVersion);
-  EXPECT_TRUE(downgrade(0, true).contains("would ignore: t. Unset"));
+  EXPECT_TRUE(downgrade(0, true).contains(
+      std::string("would ignore ") + GetParam().key +
+      (GetParam().type == ResourceType::kTopic ? " of topic t." : " of group t.")));
   ASSERT_EQ(unset(), "");
   EXPECT_EQ(level(), 9);
   EXPECT_EQ(downgrade(0, false), "");

@@ -132,35 +132,50 @@ metadata::Record raise_record(const View& view) {
                                               .feature_level = kMoldauLevel});
 }
 
-// Returns what not even an unsafe downgrade to 0 gives up, or an empty string.
+// Returns all that not even an unsafe downgrade to 0 gives up, as sentences, or an empty string.
 std::string why_closed_to_kafka(const metadata::Image& image) {
-  if (const auto names = holders_of(image, is_key_of_holds_or_waits); !names.empty()) {
-    return "These topics or groups have settings moldau.retention.* or moldau.share.*, which "
-           "Apache Kafka would ignore: " +
-           first_of_names(names) + ". Unset those settings first.";
-  }
+  std::vector<std::string> settings;
+  std::vector<std::string_view> read_only;
   for (const auto& [resource, values] : image.configs()) {
-    // A mirror has the producer ids of its source until it is promoted. Opened without that, it
-    // would take the batches of this cluster's producers for duplicates, and drop them.
-    const auto state = values->find(config::kLinkStateKey);
-    if (resource.type == ResourceType::kTopic && state != values->end() &&
-        state->second != to_string(config::LinkState::kOpen)) {
-      return "A link keeps the topic " + resource.name + " read-only (" + state->second +
-             "). Promote such topics with moldau link switchover or failover, or delete them.";
+    const bool of_topic = resource.type == ResourceType::kTopic;
+    for (const auto& [key, value] : *values) {
+      if (is_key_of_holds_or_waits(resource.type, key)) {
+        settings.push_back(key + (of_topic ? " of topic " : " of group ") + resource.name);
+      }
+      // A mirror has the producer ids of its source until it is promoted. Opened without that, it
+      // would take the batches of this cluster's producers for duplicates, and drop them.
+      if (of_topic && key == config::kLinkStateKey &&
+          value != to_string(config::LinkState::kOpen)) {
+        read_only.push_back(resource.name);
+      }
     }
   }
-  if (!metadata::has_own_tier(image)) return {};
+  std::vector<std::string> why;
+  if (!settings.empty()) {
+    why.push_back("Apache Kafka would ignore " +
+                  first_of_names({settings.begin(), settings.end()}) +
+                  ". Release the holds, and unset the other settings.");
+  }
+  if (!read_only.empty()) {
+    why.push_back(
+        "A link keeps the " + base::plural(read_only.size(), "topic") + " " +
+        first_of_names(read_only) +
+        " read-only. Promote such topics with moldau link switchover or failover, or delete them.");
+  }
+  if (!metadata::has_own_tier(image)) return base::join(why, " ");
   if (const auto topic = metadata::any_tiered_topic(image)) {
-    return "The topic " + *topic +
-           " is tiered, and Apache Kafka cannot read the store. Delete such topics, or turn their "
-           "remote.storage.enable off, first.";
+    why.push_back(
+        "The topic " + *topic +
+        " is tiered, and Apache Kafka cannot read the store. Delete such topics, or turn their "
+        "remote.storage.enable off.");
   }
-  if (config::text_at(image.configs(ResourceType::kBroker, ""), config::kTierIdKey).empty()) {
-    return {};
+  if (!config::text_at(image.configs(ResourceType::kBroker, ""), config::kTierIdKey).empty()) {
+    why.emplace_back(
+        "The cluster has a store for tiered topics, which Apache Kafka cannot read. Restart the "
+        "brokers without remote.log.storage.system.enable, and delete the cluster's setting "
+        "moldau.tier.id.");
   }
-  return "The cluster has a store for tiered topics, which Apache Kafka cannot read. Restart the "
-         "brokers without remote.log.storage.system.enable, and delete the cluster's setting "
-         "moldau.tier.id, first.";
+  return base::join(why, " ");
 }
 
 // Adds records that delete all own state. Returns a list of what an operator would miss of it.
