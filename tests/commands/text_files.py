@@ -83,12 +83,19 @@ def a_pipe_says_where_to_go_on(client):
 
 
 def plain_lines_are_bytes(client):
-    for n, (content, options, warnings) in enumerate((
-            (b"5 \x80\nZo\xeb\0\n", (), 0), (b"a\0\n\0b\0\n", (), 1), (b"a\0\n", ("--raw",), 0))):
+    for n, (content, options) in enumerate(((b"5 \x80\nZo\xeb\0\n", ()), (b"a\0\n", ("--raw",)))):
         client.run("topic", "create", f"bytes-{n}", "-p", "1")
         done = client.run("produce", f"bytes-{n}", saved(client, "bytes", content), "-q", *options)
-        expect(done.stderr.count(b"zero byte") == done.stderr.count(b"\n") == warnings, f"{done}")
+        expect(done.stderr == b"", f"{done}")
         expect(client.output("consume", f"bytes-{n}", *ALL) == content, f"{content} has changed")
+    client.run("topic", "create", "bytes-wide", "-p", "1")
+    for encoding in "utf-16-le", "utf-16-be", "utf-32-le":
+        content = "a\r\nb\r\n".encode(encoding)
+        files = saved(client, "good", b"good\n"), saved(client, "wide", content)
+        for words, text in (files, b""), ((), content):
+            done = client.run("produce", "bytes-wide", *words, text=text, status=2)
+            expect(b"zero byte in line 1" in done.stderr and b"--raw" in done.stderr, f"{done}")
+    expect(values_of(client, "bytes-wide") == [], "a refused input has left records")
 
 
 def other_text_is_not_guessed(client):

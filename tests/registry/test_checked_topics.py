@@ -223,7 +223,7 @@ def test_a_demand_without_a_registry_is_explained(folder):
         cluster.wait("the check tells it",
                      lambda: "topic t cannot check" in cluster.run("check", status=None).stdout)
         cluster.wait("the producer tells it", lambda: "registry is off" in cluster.run(
-            "produce", "t", "--timeout", 2, text="\0\0\0\0\1\n", status=1).stderr)
+            "produce", "t", "--raw", "--timeout", 2, text="\0\0\0\0\1\n", status=1).stderr)
 
 
 def test_a_deleted_subject_stops_counting(folder):

@@ -17,8 +17,9 @@ namespace moldau::cmd {
 namespace {
 
 base::TextRule text_rule_of(LineOptions options) {
-  if (!options.is_text) return base::TextRule::kAnyBytes;
-  return options.has_zeros ? base::TextRule::kUtf8 : base::TextRule::kNoZeroInFirstLine;
+  using enum base::TextRule;
+  if (options.is_text) return options.has_zeros ? kUtf8 : kNoZeroInFirstLine;
+  return options.has_zeros ? kAnyBytes : kAnyBytesButZeroInFirstLine;
 }
 
 }  // namespace
@@ -120,7 +121,7 @@ void LineInput::decode(std::size_t fresh) {
   if (const auto done = decoder_.append(bytes, ended_, decoded_); !done) {
     ended_ = false;  // What precedes the fault in its line is no line.
     fault_ = path_ + " " + done.error();
-    if (!options_.is_text) fault_ += ", or send its bytes with --raw";
+    if (!options_.is_text || options_.has_plain_part) fault_ += "; send binary data with --raw";
     if (options_.is_csv) fault_ += ", or save it in Excel as \"CSV UTF-8\"";
     if (options_.is_csv && bytes.starts_with("PK\3\4")) {
       fault_ = path_ + " is a workbook or a ZIP archive; save the table as \"CSV UTF-8\"";

@@ -26,6 +26,7 @@ struct LineOptions {
   bool raw = false;        // and a byte order mark means nothing
   bool has_zeros = false;  // by design, so they are no sign of UTF-16
   bool is_text = false;    // the lines are parsed; others are stored as they are, and may be binary
+  bool has_plain_part = false;  // a key or a value without a schema, beside one with it
   bool is_csv = false;
 };
 

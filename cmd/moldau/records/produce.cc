@@ -74,6 +74,8 @@ std::expected<ProducePlan, std::string> plan_of(const ProduceOptions& options,
   ProducePlan plan = options.plan;
   plan.key_separator = separator_of(plan.key_separator);
   plan.lines.has_zeros = plan.key_separator.contains('\0');
+  plan.lines.has_plain_part = !plan.key_separator.empty() &&
+                              !(options.key_encoding.subject && options.value_encoding.subject);
   plan.lines.is_text = plan.lines.is_csv || plan.json_lines || options.key_encoding.subject ||
                        options.value_encoding.subject;
   plan.topic = base::TopicName(options.topic);

@@ -441,13 +441,6 @@ void ProduceRun::check_line(const LineInput& input, std::string_view line,
   if (input.lines() == 1 && !plan_.lines.keep_cr && !plan_.lines.raw && has_cr_line_ends(line)) {
     warn(input.place(), "a CR alone does not end a line, and stays in the record");
   }
-  if (input.lines() == 1 && !plan_.lines.raw && !plan_.lines.has_zeros && line.contains('\0') &&
-      !std::exchange(warned_of_zero_, true)) {
-    warn(input.place(),
-         "the line has a zero byte, as UTF-16 without a byte order mark has, and is sent as it is; "
-         "convert such text with iconv -f UTF-16LE -t UTF-8, or -f UTF-16BE if its first byte is "
-         "zero. For binary data, give --raw");
-  }
   if (plan_.key_separator.empty()) return;
   // With a schema the parts of a line are JSON, whose strings have quotes too.
   if (!warned_of_csv_ && encoded_.empty() && likeness.shows_in(line)) {

@@ -134,7 +134,6 @@ class ProduceRun {
   client::DeliveryTag last_sent_ = 0;
   client::DeliveryTag last_committed_ = 0;
   bool input_failed_ = false;
-  bool warned_of_zero_ = false;
   bool warned_of_separator_ = false;
   bool warned_of_quotes_ = false;
   bool warned_of_csv_ = false;

@@ -68,7 +68,9 @@ std::expected<void, std::string> TextDecoder::append(std::string_view bytes, boo
   if (is_utf16()) {
     bytes.remove_prefix(append_from_utf16(bytes, encoding_ == TextEncoding::kUtf16Big, text));
   } else {
-    text += bytes.substr(0, rule_ == TextRule::kAnyBytes ? bytes.size() : valid_utf8_bytes(bytes));
+    const bool takes_any =
+        rule_ == TextRule::kAnyBytes || rule_ == TextRule::kAnyBytesButZeroInFirstLine;
+    text += bytes.substr(0, takes_any ? bytes.size() : valid_utf8_bytes(bytes));
     bytes.remove_prefix(text.size() - before);
   }
   const std::size_t zero = find_refused_zero(std::string_view(text).substr(before));
@@ -82,7 +84,9 @@ std::expected<void, std::string> TextDecoder::append(std::string_view bytes, boo
 
 std::size_t TextDecoder::find_refused_zero(std::string_view fresh) const {
   if (rule_ == TextRule::kNoZero) return fresh.find('\0');
-  if (rule_ != TextRule::kNoZeroInFirstLine || line_feeds_ > 0) return std::string::npos;
+  if (rule_ == TextRule::kAnyBytes || rule_ == TextRule::kUtf8 || line_feeds_ > 0) {
+    return std::string::npos;
+  }
   return fresh.substr(0, fresh.find('\n')).find('\0');
 }
 

@@ -27,6 +27,7 @@ inline constexpr std::size_t kByteOrderMarkBytesMax = 4;
 // mark is often valid UTF-8, and only its zero bytes give it away.
 enum class TextRule : std::uint8_t {
   kAnyBytes,
+  kAnyBytesButZeroInFirstLine,
   kUtf8,
   kNoZeroInFirstLine,  // and UTF-8
   kNoZero,             // and UTF-8
@@ -44,7 +45,8 @@ class TextDecoder {
                                                         std::string& text);
   // Whether all further pieces would be appended as they are.
   [[nodiscard]] bool passes_bytes() const {
-    return rule_ == TextRule::kAnyBytes &&
+    return (rule_ == TextRule::kAnyBytes ||
+            (rule_ == TextRule::kAnyBytesButZeroInFirstLine && line_feeds_ > 0)) &&
            (encoding_ == TextEncoding::kBytes || encoding_ == TextEncoding::kUtf8);
   }
 

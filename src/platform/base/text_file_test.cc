@@ -66,6 +66,9 @@ TEST(TextFile, TheRuleSaysWhichBytesPass) {
   EXPECT_TRUE(decoded_file("a\0\n"sv, TextRule::kNoZeroInFirstLine).contains("zero byte"));
   EXPECT_EQ(decoded_file("a\0\n"sv, TextRule::kUtf8), "a\0\n"sv);
   EXPECT_EQ(decoded_file("\xef\xbb\xbf\0\x80"sv, TextRule::kAnyBytes), "\0\x80"sv);
+  EXPECT_EQ(decoded_file("\x80\n\0"sv, TextRule::kAnyBytesButZeroInFirstLine), "\x80\n\0"sv);
+  EXPECT_TRUE(
+      decoded_file("\x80\0\n"sv, TextRule::kAnyBytesButZeroInFirstLine).contains("zero byte"));
   EXPECT_TRUE(decoded_file("\xff\xfek\0="sv, TextRule::kAnyBytes).contains("broken character"));
 }
 

@@ -65,6 +65,7 @@ serde::Result<std::string> payload_by(const serde::Schema& schema, const Produce
 
 Refusable<void> refuse_unencoded(const ProducedPart& part, bool demanded, std::string why) {
   if (!part.encode && !demanded) {
+    if (why.ends_with('.')) why.pop_back();
     why += fmt::format("; to write the text as it is, set encode_{} to false", part.name());
   }
   return refusal(400, "Nothing was written: " + why);
