@@ -236,15 +236,18 @@ TEST_F(RackRules, TheLevelsStayWhileARuleIsStored) {
   EXPECT_EQ(in_force("strict"), std::pair(1, 1));
 }
 
-TEST_F(RackRules, ARuleNeedsEligibleLeadersAndEveryNode) {
+TEST_F(RackRules, ARuleNeedsEligibleLeaders) {
+  ASSERT_EQ(set_feature(metadata::kElrFeature, 0), kFine);
+  EXPECT_TRUE(put("t", kRacks, "2").contains("eligible leader replicas"));
+}
+
+TEST_F(RackRules, ARuleNeedsEveryNode) {
   ASSERT_EQ(serve(of_kafka(6)).error_code, kFine);
   EXPECT_TRUE(put("", kRacks, "2").contains("Node 6 runs Apache Kafka"));
   EXPECT_TRUE(create_error("strict", 1, 3, {{kRacks, "2"}}).contains("moldau.version 9"));
   EXPECT_EQ(put("", kRacks, "1") + put("", "min.insync.racks", "2") + put("", "moldau.x", "2"), "");
   EXPECT_EQ(set_config(kRacks, "2", kBroker, "1"), kFine);
   EXPECT_EQ(level(), 0);
-  ASSERT_EQ(set_feature(metadata::kElrFeature, 0), kFine);
-  EXPECT_TRUE(put("t", kRacks, "2").contains("eligible leader replicas"));
 }
 
 TEST_F(RackRules, AnUncheckedValueCountsOnlyAfterItIsChecked) {
