@@ -31,6 +31,10 @@ sed -i -E 's/\.get\(timeout=1\)/.get(timeout=30)/; s/TIMEOUT_MS = 500$/TIMEOUT_M
 # Without a given version, its constructor waits for the bootstrap.
 sed -i "/^def kafka_consumer_factory/,/yield factory/{/'api_version'/d}" \
   test/integration/conftest.py
+# A leader that has joined without its topic's metadata joins again. If poll's timeout ends during
+# that join, the client forgets it and never takes its partitions. So the metadata come first.
+sed -i -E 's/^( +consumers\.append\(c\))$/\1; [c.partitions_for_topic(each) for each in topics]/' \
+  test/integration/conftest.py
 # Their Kafka installation is looked for, and used only without KAFKA_URI.
 export KAFKA_URI=kafka://$broker KAFKA_ROOT=$PWD KAFKA_VERSION=4.3.0
 venv/bin/python3 -m pytest -v --color=no -p no:cacheprovider "${tests[@]/#/test/integration/}"
