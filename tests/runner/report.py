@@ -130,6 +130,8 @@ class Report:
         if len(doubts) > INCONCLUSIVE_MAX:
             print(f"FAIL more than {INCONCLUSIVE_MAX} jobs were inconclusive: find their cause")
             failed += 1
+        if titles := [job.title for job, result in ended.items() if result.failed]:
+            print(f"FAILED: {', '.join(titles)}")
         print(f"{passed} passed, {failed} failed, {skipped} skipped")
         if late := [job.title for job, result in ended.items()
                     if result.reason == NO_TIME and not job.step and not result.failed]:

@@ -76,6 +76,7 @@ class Runs(unittest.TestCase):
         self.expect("5 passed, 1 failed, 2 skipped", job("a", "echo 3 passed, 0 failed, 2 skipped"),
                     job("b", "echo the cause; false"), job("c", "echo 2 passed, 0 failed"))
         self.assertIn("the cause", self.output.rpartition("FAIL made/b")[2])
+        self.assertEqual(self.output.splitlines()[-2], "FAILED: made/b")
 
     def test_a_program_that_is_absent_fails(self):
         self.expect("0 passed, 2 failed, 0 skipped", Job("made", "a", ["./nowhere"]),
