@@ -27,7 +27,7 @@ struct ConsumeOptions {
   std::string share_group;
   std::string from = "end";
   std::string until;
-  std::string isolation;  // empty: read_uncommitted, which the user has not chosen
+  std::string isolation;  // empty: read_committed, but open transactions are waited for
   std::optional<std::uint64_t> count;
   std::vector<std::string> keys;
   std::vector<std::string> headers;
@@ -77,10 +77,11 @@ std::expected<ConsumePlan, std::string> plan_of(const ConsumeOptions& options,
                    .share_group = options.share_group};
   if (!options.share_group.empty()) TRY(check_share_options(options));
   plan.count = options.count;
-  plan.read_committed = options.isolation == "read_committed";
+  plan.read_committed = options.isolation != "read_uncommitted";
+  plan.awaits_transactions = options.isolation.empty();
   const bool saves = options.client.json && !is_terminal(STDOUT_FILENO);
-  plan.warn_of_aborted = saves && options.isolation.empty();
-  plan.warn_of_open = saves && plan.read_committed && (options.exit || options.until == "end");
+  plan.warn_of_open =
+      saves && options.isolation == "read_committed" && (options.exit || options.until == "end");
   plan.progress = !options.quiet && !is_terminal(STDOUT_FILENO);
   plan.say_waiting = !options.quiet && is_terminal(STDERR_FILENO);
   plan.filter = TRY(RecordFilter::parse(options.keys, options.headers));
@@ -112,7 +113,9 @@ rt::Task<int> consume(client::Cluster& cluster, const ConsumeOptions& options,
     print_error(plan ? registry.error() : plan.error());
     co_return kExitUsage;
   }
-  RecordDecoding decoding(**registry);
+  // A group would pass the record for good.
+  const bool commits = !plan->group.empty() || !plan->share_group.empty();
+  RecordDecoding decoding(**registry, commits ? Undecodable::kStop : Undecodable::kPrintBytes);
   if (options.decode) plan->decoding = &decoding;
   ConsumeRun run(cluster, std::move(*plan), interrupted);
   const auto read = co_await run.run();
@@ -134,9 +137,10 @@ void add_range(CLI::App& command, ConsumeOptions& options) {
           ->allow_extra_args(false)
           ->check(zero_or_more());
   command
-      .add_option("--group,-g", options.group,
-                  "Consume in this group, from its committed offsets or else --from; commits the "
-                  "records that were printed")
+      .add_option(
+          "--group,-g", options.group,
+          "Consume in this group, from its committed offsets, or from --from in a topic that is "
+          "new to it; commits the records that were printed")
       ->excludes(partitions);
   CLI::Option* from =
       command
@@ -156,9 +160,9 @@ void add_range(CLI::App& command, ConsumeOptions& options) {
   command.add_flag("--exit,-e", options.exit, "The same as --until end")->excludes(until);
   command
       .add_option("--isolation,--isolation-level", options.isolation,
-                  "With read_committed, records of aborted transactions are left out, and a "
-                  "partition ends where its first open transaction begins")
-      ->default_str("read_uncommitted")
+                  "By default only committed records are printed, and open transactions are "
+                  "waited for. With read_committed a partition ends at its first open transaction. "
+                  "read_uncommitted also prints open and aborted transactions")
       ->check(CLI::IsMember({"read_uncommitted", "read_committed"}));
   command.add_option("--count,--max-messages,-n", options.count, "Stop after so many records");
   command
@@ -218,11 +222,10 @@ void add_consume(CLI::App& app, Action& action) {
       "  moldau consume orders --from beginning --exit --decode\n"
       "  moldau consume orders -p 0 --from 2026-01-31T12:00:00Z --format '%o %k: %s\\n'\n"
       "  moldau consume orders --from beginning --exit --key 'user-42*' --header type=refund\n"
-      "  moldau consume orders --from beginning --exit --isolation read_committed\n"
+      "  moldau consume orders --from beginning --exit --isolation read_uncommitted\n"
       "  moldau consume orders --group billing --from beginning >>orders.txt\n"
       "  moldau consume jobs --share-group workers --count 1\n"
-      "  moldau consume orders --from beginning --exit --isolation read_committed --json "
-      ">saved.json\n"
+      "  moldau consume orders --from beginning --exit --json >saved.json\n"
       "  moldau produce copy saved.json --json-lines");
   command->callback(
       [options, &action] { action = [options] { return with_cluster(*options, &consume); }; });

@@ -3,7 +3,10 @@
 #include <iostream>
 #include <utility>
 
+#include <fmt/core.h>
+
 #include "client/attempts.h"
+#include "client/group_admin.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/start_position.h"
 #include "cmd/moldau/common/topic_lookup.h"
@@ -21,6 +24,8 @@ constexpr auto kPollTime = std::chrono::milliseconds(200);
 constexpr auto kCommitInterval = std::chrono::seconds(1);
 // How long to try the commit that no other follows.
 constexpr auto kLastCommitTime = std::chrono::seconds(5);
+// Most transactions end sooner.
+constexpr auto kHeldBackNoticeTime = std::chrono::seconds(5);
 
 // The member has lost its place: whoever has the partitions now begins at the last commit.
 bool has_lost_place(const client::ClientError& error) {
@@ -45,6 +50,7 @@ ConsumeRun::ConsumeRun(client::Cluster& cluster, ConsumePlan plan, rt::StopToken
 
 rt::Task<ClientResult<void>> ConsumeRun::run() {
   CO_TRY(co_await check_plan());
+  if (!plan_.group.empty() || !plan_.share_group.empty()) out_.await_reader(interrupted_);
   Result result;
   if (!plan_.share_group.empty()) {
     result = co_await read_shared();
@@ -65,8 +71,9 @@ rt::Task<ClientResult<void>> ConsumeRun::check_plan() {
 }
 
 rt::Task<ClientResult<void>> ConsumeRun::read_topics() {
-  client::Consumer consumer(
-      *cluster_, {.read_committed = plan_.read_committed, .on_failover = tell_of_failover});
+  client::Consumer consumer(*cluster_, {.read_committed = plan_.read_committed,
+                                        .awaits_transactions = plan_.awaits_transactions,
+                                        .on_failover = tell_of_failover});
   client::Consumer at_ends(*cluster_, {});  // never polled
   Result result;
   for (const base::TopicName& topic : plan_.topics) {
@@ -92,7 +99,7 @@ void ConsumeRun::warn_if_cut_short(const client::Consumer& consumer,
     progress_.clear();
     return print_error("warning: " + partition.to_string() +
                        " was read only up to an open transaction, and committed records may "
-                       "follow it; `moldau txn describe` shows such transactions");
+                       "follow it; without --isolation the command waits for such transactions");
   }
 }
 
@@ -103,7 +110,8 @@ rt::Task<ClientResult<void>> ConsumeRun::read_as_member() {
                              {.group = base::GroupId(plan_.group), .topics = plan_.topics});
   Result result;
   while (result && member.must_join() && !enough()) {
-    result = co_await member.join(interrupted_);
+    result = co_await find_known_topics();
+    if (result) result = co_await member.join(interrupted_);
     if (interrupted_.stop_requested()) {
       result = {};
       break;
@@ -116,23 +124,35 @@ rt::Task<ClientResult<void>> ConsumeRun::read_as_member() {
   co_return result;
 }
 
+// Before the join: afterwards, the first commit of a member that starts at the same time would make
+// a new group look like an old one.
+rt::Task<ClientResult<void>> ConsumeRun::find_known_topics() {
+  const auto offsets = co_await client::GroupAdmin(*cluster_).committed(base::GroupId(plan_.group));
+  if (!offsets && offsets.error().code == wire::ErrorCode::kGroupIdNotFound) co_return {};
+  if (!offsets) co_return std::unexpected(offsets.error());
+  for (const client::CommittedOffset& one : *offsets) known_topics_.insert(one.partition.topic);
+  co_return {};
+}
+
 // Until the partitions are dealt anew, or there is no more to read.
 rt::Task<ClientResult<void>> ConsumeRun::read_assigned(client::GroupMember& member) {
   // Of its own: closing it ends a fetch that waits, so that the others need not wait for us.
   client::Cluster cluster(cluster_->loop(), cluster_->options());
-  client::Consumer consumer(
-      cluster, {.out_of_range = plan_.from.kind == Start::kLatest ? client::OutOfRange::kLatest
-                                                                  : client::OutOfRange::kEarliest,
-                .read_committed = plan_.read_committed});
+  client::Consumer consumer(cluster, {.out_of_range = client::OutOfRange::kEarliest,
+                                      .read_committed = plan_.read_committed,
+                                      .awaits_transactions = plan_.awaits_transactions});
   positions_.clear();
   passed_.clear();
   end_known_ = false;
   Result result = co_await assign_committed(member, consumer);
   if (result) result = co_await set_end(consumer);
-  base::Instant commit_at = cluster.loop().now() + kCommitInterval;
+  // The first commit precedes all output, so that a new group keeps its start whatever happens.
+  base::Instant commit_at = cluster.loop().now();
   while (result && !member.must_join() && !over(consumer)) {
-    result = co_await step(consumer);
-    if (!result || cluster.loop().now() < commit_at) continue;
+    if (cluster.loop().now() < commit_at) {
+      result = co_await step(consumer);
+      continue;
+    }
     pass_markers(consumer);
     const Result committed = co_await commit(member);
     // The next commit says the same and more.
@@ -149,16 +169,45 @@ rt::Task<ClientResult<void>> ConsumeRun::read_assigned(client::GroupMember& memb
 rt::Task<ClientResult<void>> ConsumeRun::assign_committed(client::GroupMember& member,
                                                           client::Consumer& consumer) {
   if (member.partitions().empty()) co_return {};
-  for (const client::GroupOffset& said : CO_TRY(co_await member.committed(member.partitions()))) {
-    const bool known = said.offset >= base::Offset(0);
-    const client::StartAt start =
-        known ? client::StartAt{Start::kOffset, said.offset.value()} : plan_.from;
-    CO_TRY(co_await consumer.assign(said.partition.topic, {said.partition.partition}, start));
+  const auto offsets = CO_TRY(co_await member.committed(member.partitions()));
+  std::map<base::TopicName, std::vector<ClientResult<client::OffsetRange>>> ranges;
+  for (const client::GroupOffset& said : offsets) {
+    const base::TopicPartition& id = said.partition;
+    if (!ranges.contains(id.topic)) {
+      const client::TopicInfo topic = CO_TRY(co_await cluster_->topic(id.topic));
+      ranges[id.topic] = co_await client::Admin(*cluster_).offsets(topic);
+    }
+    const auto index = static_cast<std::size_t>(id.partition.value());
+    std::optional<client::OffsetRange> kept;
+    if (const auto& all = ranges[id.topic]; index < all.size() && all[index]) kept = *all[index];
+    CO_TRY(co_await consumer.assign(id.topic, {id.partition}, start_of(said, kept)));
+    const base::Offset start = consumer.position(id).value_or(said.offset);
     // Committed even if nothing comes: what is written until the next time is not passed over.
-    if (!known) positions_[said.partition] = *consumer.position(said.partition);
-    passed_[said.partition] = *consumer.position(said.partition);
+    if (start != said.offset) positions_[id] = start;
+    passed_[id] = start;
   }
   co_return {};
+}
+
+// Where the group's place is unknown or gone, only the oldest kept record is sure to skip nothing.
+client::StartAt ConsumeRun::start_of(const client::GroupOffset& committed,
+                                     std::optional<client::OffsetRange> kept) {
+  const base::Offset offset = committed.offset;
+  const client::StartAt oldest{.kind = Start::kEarliest};
+  if (offset < base::Offset(0)) {
+    return known_topics_.contains(committed.partition.topic) ? oldest : plan_.from;
+  }
+  if (!kept || (kept->earliest <= offset && offset <= kept->latest)) {
+    return {.kind = Start::kOffset, .value = offset.value()};
+  }
+  progress_.clear();
+  print_error(fmt::format(
+      "warning: group {} is at offset {} of {}, which {}; it continues with the oldest kept "
+      "record, at offset {}",
+      plan_.group, offset.value(), committed.partition.to_string(),
+      offset < kept->earliest ? "was deleted before the group read it" : "is beyond the end",
+      kept->earliest.value()));
+  return oldest;
 }
 
 // A commit goes beyond the markers and aborted records that follow what was printed: other tools
@@ -177,8 +226,7 @@ rt::Task<ClientResult<void>> ConsumeRun::commit(client::GroupMember& member) {
   for (const auto& [partition, offset] : positions_) {
     offsets.push_back({.partition = partition, .offset = offset, .metadata = {}});
   }
-  co_await out_.finish();
-  if (out_.closed()) co_return {};
+  if (!co_await out_.deliver()) co_return {};
   const Result done = co_await member.commit(std::move(offsets));
   if (!done && client::Cluster::worth_retrying(done.error())) co_return done;
   positions_.clear();
@@ -216,6 +264,10 @@ rt::Task<ClientResult<void>> ConsumeRun::set_end(client::Consumer& consumer) {
   if (to_come) co_return {};
   CO_TRY(co_await consumer.read_until(*plan_.until));
   end_known_ = true;
+  // An offset to come is waited for on purpose.
+  if (plan_.until->kind != Start::kOffset) {
+    held_back_notice_at_ = cluster_->loop().now() + kHeldBackNoticeTime;
+  }
   co_return {};
 }
 
@@ -231,6 +283,7 @@ rt::Task<ClientResult<void>> ConsumeRun::step(client::Consumer& consumer) {
   if (!batch && !over(consumer)) {
     out_.check_reader();
     if (printed_ == 0 && consumer.caught_up()) say_waiting();
+    if (loop.now() >= held_back_notice_at_) say_held_back(consumer);
   }
   if (batch) CO_TRY(co_await print(&*batch));
   if (out_.text().size() >= kFlushBytes) co_await out_.flush();
@@ -242,12 +295,6 @@ rt::Task<ClientResult<void>> ConsumeRun::print(client::ConsumedBatch* batch) {
   const base::TopicPartition& partition = batch->partition();
   record::RecordView record;
   base::Offset next = batch->next_offset();
-  if (batch->header().attributes.transactional() && std::exchange(plan_.warn_of_aborted, false)) {
-    progress_.clear();
-    print_error("warning: " + partition.to_string() +
-                " has transactions, and aborted records are printed too; a copy would commit "
-                "them, so save a topic with --isolation read_committed");
-  }
   while (CO_TRY(batch->next(record))) {
     count_read(record);
     if (!try_decode(partition, RecordPart::kKey, record)) {
@@ -293,6 +340,7 @@ rt::Task<ClientResult<void>> ConsumeRun::decode(const base::TopicPartition* part
 }
 
 void ConsumeRun::append(const base::TopicPartition& partition, const record::RecordView& record) {
+  out_.begin_record();
   std::string& out = out_.text();
   if (plan_.format) {
     plan_.format->append(partition, record, out);
@@ -318,6 +366,15 @@ void ConsumeRun::say_waiting() {
       plan_.from.kind == Start::kLatest && plan_.group.empty() && plan_.share_group.empty();
   print_error(std::string("waiting for new records; ") +
               (from_end ? "--from-beginning shows the old ones too, " : "") + "Ctrl-C ends");
+}
+
+void ConsumeRun::say_held_back(const client::Consumer& consumer) {
+  const auto partition = consumer.held_back();
+  if (!partition || !plan_.awaits_transactions) return;
+  held_back_notice_at_ = base::kNever;
+  progress_.clear();
+  print_error("waiting for an open transaction in " + partition->to_string() +
+              "; `moldau txn describe` shows it, and --isolation read_committed ends before it");
 }
 
 void ConsumeRun::show_progress(const client::Consumer& consumer) {

@@ -5,9 +5,11 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "client/admin.h"
 #include "client/consumer.h"
 #include "client/group_member.h"
 #include "client/share_consumer.h"
@@ -25,13 +27,12 @@ struct ConsumePlan {
   std::vector<base::PartitionIndex> partitions;  // of each topic; empty: all
   std::string group;                             // empty: outside of any
   std::string share_group;                       // in place of that
-  client::StartAt from;                          // of a group: where it has committed nothing
+  client::StartAt from;                          // of a group: in a topic that is new to it
   std::optional<client::StartAt> until;
   std::optional<std::uint64_t> count;
-  bool read_committed = false;
-  // For lines that may be a topic's copy: of transactions that add to it, or cut it short.
-  bool warn_of_aborted = false;
-  bool warn_of_open = false;
+  bool read_committed = true;
+  bool awaits_transactions = true;  // otherwise a partition ends at its first open one
+  bool warn_of_open = false;        // for lines that may be a topic's copy, which that cuts short
   RecordFilter filter;
   std::optional<RecordFormat> format;  // nothing: JSON
   RecordDecoding* decoding = nullptr;  // null: bytes are printed as they are
@@ -60,8 +61,11 @@ class ConsumeRun {
   rt::Task<Result> read_topics();
   void warn_if_cut_short(const client::Consumer& consumer, const client::Consumer& at_ends);
   rt::Task<Result> read_as_member();
+  rt::Task<Result> find_known_topics();
   rt::Task<Result> read_assigned(client::GroupMember& member);
   rt::Task<Result> assign_committed(client::GroupMember& member, client::Consumer& consumer);
+  [[nodiscard]] client::StartAt start_of(const client::GroupOffset& committed,
+                                         std::optional<client::OffsetRange> kept);
   void pass_markers(const client::Consumer& consumer);
   rt::Task<Result> commit(client::GroupMember& member);
   rt::Task<Result> commit_last(client::GroupMember& member);
@@ -89,6 +93,7 @@ class ConsumeRun {
                           record::RecordView* record);
   void append(const base::TopicPartition& partition, const record::RecordView& record);
   void say_waiting();
+  void say_held_back(const client::Consumer& consumer);
   void show_progress(const client::Consumer& consumer);
 
   client::Cluster* cluster_;
@@ -99,6 +104,8 @@ class ConsumeRun {
   bool end_known_ = false;
   Transferred read_;
   std::uint64_t printed_ = 0;
+  base::Instant held_back_notice_at_ = base::kNever;
+  std::set<base::TopicName> known_topics_;  // in which the group had offsets before it was joined
   std::map<base::TopicPartition, base::Offset> positions_;  // of a member: not committed yet
   // The consumer's positions as pass_markers() saw them. None for a batch that is partly printed.
   std::map<base::TopicPartition, base::Offset> passed_;

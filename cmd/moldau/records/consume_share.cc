@@ -1,4 +1,4 @@
-// `moldau consume --share-group`: a record is accepted only once it is written.
+// `moldau consume --share-group`: a record is accepted only once the reader of the output has it.
 #include <algorithm>
 #include <limits>
 #include <utility>
@@ -18,6 +18,12 @@ constexpr auto kShareWait = std::chrono::milliseconds(200);
 // Kafka tells no start offset for a partition in which the group has acknowledged nothing. After so
 // many empty fetches such a partition counts as having nothing for it.
 constexpr std::uint64_t kEmptyFetchesOfEnd = 10;
+// Far more than a usual fetch brings, because no lock is renewed during such a flush.
+constexpr std::size_t kShareFlushBytes = std::size_t{16} << 20;
+
+base::Duration renewal_interval(const client::RecordLock& lock) {
+  return std::max<base::Duration>(lock.acquisition->lock_time / 3, kShareWait);
+}
 
 // A leader of Moldau stores the start offset once it has found it, which may need a slow store.
 rt::Task<bool> is_led_by_kafka(client::Cluster* cluster, base::TopicPartition partition) {
@@ -78,9 +84,16 @@ rt::Task<client::ClientResult<void>> ConsumeRun::follow_share(client::ShareConsu
 // A record that is not printed stays locked, and goes back to the group with the session.
 rt::Task<client::ClientResult<void>> ConsumeRun::print_acquired(client::ShareConsumer* consumer) {
   std::vector<client::RecordLock> locks;
-  const Result printed = co_await append_acquired(consumer, &locks);
-  co_await out_.finish();
-  if (out_.closed()) co_return printed;
+  Result printed = co_await append_acquired(consumer, &locks);
+  if (locks.empty()) co_return printed;
+  // A slow reader must not get the same records again and again.
+  while (!co_await out_.finish_by(cluster_->loop().now() + renewal_interval(locks.front()))) {
+    if (printed) printed = co_await append_acquired(consumer, &locks);
+    for (const client::RecordLock& lock : locks)
+      consumer->acknowledge(lock, client::Verdict::kRenew);
+    co_await consumer->commit();
+  }
+  if (!co_await out_.deliver()) co_return printed;
   for (const client::RecordLock& lock : locks)
     consumer->acknowledge(lock, client::Verdict::kAccept);
   co_return printed;
@@ -99,7 +112,7 @@ rt::Task<client::ClientResult<void>> ConsumeRun::append_acquired(
     append(partition, one.record);
     ++printed_;
     locks->push_back(one.lock);
-    if (out_.text().size() >= kFlushBytes) co_await out_.flush();
+    if (out_.text().size() >= kShareFlushBytes) co_await out_.flush();
   }
   co_return {};
 }

@@ -3,10 +3,13 @@
 // before destruction.
 #pragma once
 
+#include <cstddef>
 #include <string>
+#include <string_view>
 
 #include "rt/loop.h"
 #include "rt/scope.h"
+#include "rt/stop.h"
 #include "rt/sync.h"
 #include "rt/task.h"
 
@@ -16,12 +19,22 @@ class OutputStream {
  public:
   explicit OutputStream(rt::Loop& loop) : loop_(&loop), written_(loop), scope_(loop) {}
 
+  // For a caller that commits what is written. From now on, text counts as written to a pipe only
+  // once its reader has taken it. After `interrupted` stops, the reader has little time for that.
+  void await_reader(rt::StopToken interrupted);
+
   // What comes next; may be added to at any time.
   [[nodiscard]] std::string& text() { return text_; }
+  // Says that what is added next is the text of another record.
+  void begin_record() { last_record_ = text_.size(); }
   // Begins to write it, once what was there before is written.
   rt::Task<> flush();
   // Writes it all, and waits for it.
   rt::Task<> finish();
+  // The same, but false if the deadline comes first. The writing then continues.
+  rt::Task<bool> finish_by(base::Instant deadline);
+  // Like finish(), and a file has it on disk then. False if any text may not have arrived.
+  rt::Task<bool> deliver();
 
   // Finds out without writing whether the reader of a pipe has gone.
   void check_reader();
@@ -31,11 +44,17 @@ class OutputStream {
   [[nodiscard]] std::string failure() const;
 
  private:
-  rt::Task<> write();
+  void start_write();
+  rt::Task<> write(std::size_t last_record);
+  rt::Task<> write_part(std::string_view text);
+  rt::Task<> wait_for_empty_pipe();
 
   rt::Loop* loop_;
   std::string text_;
   std::string writing_;
+  std::size_t last_record_ = 0;  // where it begins in `text_`
+  bool awaits_reader_ = false;
+  rt::StopToken interrupted_;
   bool busy_ = false;
   int error_ = 0;
   rt::Signal written_;

@@ -117,6 +117,11 @@ schema_client::Result<void> RecordDecoding::decode_known(const base::TopicPartit
   // Binary keys are common, and one UUID in 256 begins with a zero byte.
   if (is_key && kind == ErrorKind::kUnknown && !encoded->header) {
     if (!std::exchange(told_of_keys_, true)) print_error(why + "; such keys are taken for binary");
+  } else if (undecodable_ == Undecodable::kStop) {
+    return schema_client::fail(
+        kind, why +
+                  "; the group stays at this record: to take its bytes, run the command with "
+                  "--count 1 and without --decode");
   } else if (++undecoded_ <= kUndecodedToldMax) {
     print_error(why);
   }

@@ -21,16 +21,20 @@ enum class RecordPart : std::uint8_t { kKey, kValue };
 [[nodiscard]] std::optional<std::string> decoding_hint(const record::RecordView& record,
                                                        RecordPart part);
 
+// What becomes of a key or value that names a schema and cannot be decoded.
+enum class Undecodable : std::uint8_t { kPrintBytes, kStop };
+
 class RecordDecoding {
  public:
-  explicit RecordDecoding(schema_client::Registry& registry)
-      : registry_(&registry), decoder_(registry) {}
+  explicit RecordDecoding(schema_client::Registry& registry,
+                          Undecodable undecodable = Undecodable::kPrintBytes)
+      : registry_(&registry), decoder_(registry), undecodable_(undecodable) {}
 
   // False when decode() has to be awaited instead.
   [[nodiscard]] bool try_decode(const base::TopicPartition& partition, RecordPart part,
                                 record::RecordView& record);
-  // Puts the JSON in the part's place, valid until the next call for that part. What cannot be
-  // decoded stays, and is told on standard error. It fails only if the registry does.
+  // Puts the JSON in the part's place, valid until the next call for that part. With kPrintBytes,
+  // what cannot be decoded stays and is named on standard error, and only the registry can fail.
   rt::Task<schema_client::Result<void>> decode(const base::TopicPartition* partition,
                                                RecordPart part, record::RecordView* record);
 
@@ -49,6 +53,7 @@ class RecordDecoding {
   schema_client::Registry* registry_;
   std::set<base::TopicName> checked_;
   schema_client::Decoder decoder_;
+  Undecodable undecodable_;
   std::string key_;
   std::string value_;
   DecodedSchemas schemas_;

@@ -145,7 +145,7 @@ rt::Task<int> run_schema_import(client::Cluster* cluster, const SchemaImportOpti
     print_error(registry.error());
     co_return kExitUsage;
   }
-  client::Consumer consumer(*cluster, {});
+  client::Consumer consumer(*cluster, {.read_committed = true, .awaits_transactions = true});
   auto lost = co_await read_lost_schemas(&(*registry)->loop(), &consumer, options->topic);
   co_await consumer.close();
   if (!lost) co_return failed(lost.error());

@@ -32,7 +32,7 @@ Consumer::Consumer(Cluster& cluster, ConsumerOptions options)
     : loop_(&cluster.loop()), cluster_(&cluster), options_(options), scope_(*loop_) {}
 
 rt::Task<ClientResult<base::Offset>> Consumer::offset_at(base::TopicPartition partition,
-                                                         base::Timestamp timestamp) {
+                                                         base::Timestamp timestamp, bool stable) {
   for (Attempts attempts(*cluster_);;) {
     const TopicInfo info = CO_TRY(attempts.track(co_await cluster_->topic(partition.topic)));
     const auto index = static_cast<std::size_t>(partition.partition.value());
@@ -44,7 +44,7 @@ rt::Task<ClientResult<base::Offset>> Consumer::offset_at(base::TopicPartition pa
     }
     const auto offset = attempts.track(co_await list_offset(
         cluster_, info.partitions[index].leader, {.partition = partition, .timestamp = timestamp},
-        options_.read_committed));
+        options_.read_committed && (stable || !options_.awaits_transactions)));
     if (offset || !Cluster::worth_retrying(offset.error())) co_return offset;
     cluster_->mark_stale(partition.topic);
     if (!co_await attempts.pause()) co_return offset;
@@ -84,7 +84,8 @@ rt::Task<ClientResult<void>> Consumer::assign(base::TopicName topic,
   }
   for (const base::PartitionIndex index : partitions) {
     const base::TopicPartition id{.topic = topic, .partition = index};
-    const base::Offset end = CO_TRY(co_await offset_at(id, wire::kLatestTimestamp));
+    const bool stable = start.kind == StartAt::Kind::kLatest;
+    const base::Offset end = CO_TRY(co_await offset_at(id, wire::kLatestTimestamp, stable));
     const base::Offset from = CO_TRY(co_await resolve(id, start, end));
     partitions_[id] = {.topic_id = info.id,
                        .fetch_from = from,
@@ -238,6 +239,13 @@ bool Consumer::caught_up() const {
   return std::all_of(partitions_.begin(), partitions_.end(), [](const auto& entry) {
     return entry.second.failed || entry.second.position >= entry.second.high_watermark;
   });
+}
+
+std::optional<base::TopicPartition> Consumer::held_back() const {
+  for (const auto& [id, partition] : partitions_) {
+    if (partition.position >= partition.high_watermark && !reached_end(id)) return id;
+  }
+  return std::nullopt;
 }
 
 std::vector<base::TopicPartition> Consumer::assignment() const {

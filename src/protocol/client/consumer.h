@@ -46,6 +46,9 @@ struct ConsumerOptions {
   std::size_t unpacked_bytes_max = record::kDecompressedBytesMax;
   OutOfRange out_of_range = OutOfRange::kFail;
   bool read_committed = false;
+  // With read_committed, positions are also looked for behind open transactions, so read_until()
+  // waits for those. Only a start at kLatest remains the last stable offset.
+  bool awaits_transactions = false;
   // With it, even kFail goes on in a cluster that has taken the topic over and lacks records that
   // were read. It is told of them.
   std::function<void(const std::string&)> on_failover = nullptr;
@@ -125,6 +128,9 @@ class Consumer {
   [[nodiscard]] std::int64_t remaining() const;
   // Whether every partition was read up to the newest end that the broker told.
   [[nodiscard]] bool caught_up() const;
+  // A partition that was read up to the newest end that the broker told, and whose own end lies
+  // beyond that.
+  [[nodiscard]] std::optional<base::TopicPartition> held_back() const;
   [[nodiscard]] std::vector<base::TopicPartition> assignment() const;
 
   rt::Task<> close();
@@ -169,8 +175,9 @@ class Consumer {
   };
   using Wanted = std::vector<base::TopicPartition>;
 
+  // `stable` overrules ConsumerOptions::awaits_transactions.
   rt::Task<ClientResult<base::Offset>> offset_at(base::TopicPartition partition,
-                                                 base::Timestamp timestamp);
+                                                 base::Timestamp timestamp, bool stable = false);
   rt::Task<ClientResult<base::Offset>> resolve(base::TopicPartition partition, StartAt start,
                                                base::Offset end);
   void start_fetches();
