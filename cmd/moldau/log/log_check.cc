@@ -169,9 +169,9 @@ rt::Task<std::expected<LogsToCheck, int>> find_logs(rt::Disk& disk,
   co_return std::move(found);
 }
 
-// The node is stopped, so its next start writes the audit entry.
-rt::Task<> note_losses(rt::Loop& loop, const std::string& log,
-                       const std::vector<storage::LogFinding>& findings) {
+// The node is stopped, so its next start writes the audit entry. False if it will not.
+rt::Task<bool> note_losses(rt::Loop& loop, const std::string& log,
+                           const std::vector<storage::LogFinding>& findings) {
   std::string lines;
   for (const storage::LogFinding& finding : findings) {
     if (!finding.repaired || finding.kind != storage::FindingKind::kLostRecords) continue;
@@ -179,7 +179,7 @@ rt::Task<> note_losses(rt::Loop& loop, const std::string& log,
                          base::counted(finding.upto - finding.from, "offset"), finding.from.value(),
                          escaped(finding.file), iso_time(loop.wall_now()));
   }
-  if (lines.empty()) co_return;
+  if (lines.empty()) co_return true;
   const std::string path =
       storage::data_directory_of(log) + "/" + std::string(config::kAuditNotesFile);
   const auto earlier = co_await rt::read_file(loop.disk(), path);
@@ -191,9 +191,10 @@ rt::Task<> note_losses(rt::Loop& loop, const std::string& log,
   } else {
     written = std::unexpected(earlier.error());
   }
-  if (written) co_return;
-  print_error("warning: the audit trail will lack this repair: cannot write " + path + ": " +
+  if (written) co_return true;
+  print_error("the audit trail will lack this repair: cannot write " + path + ": " +
               written.error().to_string());
+  co_return false;
 }
 
 // Beyond its recovery point a log's damage looks like a write that a crash has cut short.
@@ -212,6 +213,7 @@ rt::Task<int> check_logs(rt::Loop& loop, const LogCheckOptions& options) {
   if (!found) co_return found.error();
   CheckProgress progress(loop);
   LogTotals totals;
+  bool all_noted = true;
   for (const auto& [path, held] : found->held) totals.add(held.notes.findings);
   for (const std::string& directory : found->directories) {
     const auto& notes = found->held.at(storage::data_directory_of(directory)).notes;
@@ -222,7 +224,7 @@ rt::Task<int> check_logs(rt::Loop& loop, const LogCheckOptions& options) {
       totals.all_checked = false;
       continue;
     }
-    co_await note_losses(loop, directory, log->findings);
+    if (!co_await note_losses(loop, directory, log->findings)) all_noted = false;
     ++totals.logs;
     totals.bytes += log->bytes;
     totals.batches += log->batches;
@@ -233,7 +235,7 @@ rt::Task<int> check_logs(rt::Loop& loop, const LogCheckOptions& options) {
   const bool well = std::ranges::none_of(totals.findings, [&](const storage::LogFinding& finding) {
     return options.repair ? stays(finding) : is_damage(finding);
   });
-  co_return well&& totals.all_checked ? kExitDone : kExitFailed;
+  co_return well&& all_noted&& totals.all_checked ? kExitDone : kExitFailed;
 }
 
 CLI::App* add_one(CLI::App& log, const std::string& name, const std::string& help, Action& action,

@@ -137,8 +137,9 @@ class LogDump {
     if (std::exchange(journaled_log_, log) != log) {
       auto read = co_await storage::read_journaled_batches(disk_, log.parent_path().string(), name);
       if (!read) {
-        print_error("warning: " + read.error().message + "; the newest batches may be missing");
+        print_error(read.error().message + "; the newest batches may be missing");
       }
+      has_read_journal_ = read.has_value();
       journaled_ = std::move(read).value_or(storage::JournaledBatches());
     }
     co_return journaled_[name + "/" + segment.filename().string()];
@@ -170,7 +171,7 @@ class LogDump {
       well = dumper.dump(at->second, end) && well;
       end += at->second.header().size();
     }
-    co_return well;
+    co_return well&& has_read_journal_;
   }
 
   // Batch after batch through a window of the file. `end` moves behind each.
@@ -331,6 +332,7 @@ class LogDump {
   rt::Disk* disk_;
   const LogDumpOptions* options_;
   std::filesystem::path journaled_log_;
+  bool has_read_journal_ = true;
   storage::JournaledBatches journaled_;  // of that log
 };
 
