@@ -29,9 +29,8 @@ client::ClientResult<client::StartAt> parse_start(std::string_view option, const
   if (text.starts_with('@')) {
     const auto at = parse_number(std::string_view(text).substr(1));
     if (!at || *at < 0) return wrong(forms);
-    if (const auto meant = number_as_time(*at); meant && meant->value() / 1000 == *at) {
-      print_error(typed + " counts milliseconds and is " + iso_time(base::Timestamp(*at)) +
-                  "; for " + iso_time(*meant) + " write " + text + "000");
+    if (const auto unit = check_milliseconds(std::string(option) + " @", *at); !unit) {
+      return client::fail(client::ClientErrorKind::kUsage, unit.error());
     }
     return client::StartAt{.kind = Kind::kTimestamp, .value = *at};
   }

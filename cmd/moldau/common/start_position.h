@@ -17,8 +17,7 @@ inline constexpr std::string_view kStartForms =
 
 [[nodiscard]] std::optional<std::int64_t> parse_number(std::string_view text);
 
-// The error names the option, and says `forms` when the text is in none of them. Prints a warning
-// when @MILLISECONDS looks like seconds.
+// The error names the option, and says `forms` when the text is in none of them.
 [[nodiscard]] client::ClientResult<client::StartAt> parse_start(
     std::string_view option, const std::string& text, base::Timestamp now,
     std::string_view forms = kStartForms);

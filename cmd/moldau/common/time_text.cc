@@ -5,6 +5,7 @@
 
 #include <fmt/core.h>
 
+#include "base/iso_text.h"
 #include "base/iso_time.h"
 #include "base/number_text.h"
 #include "base/result.h"
@@ -105,6 +106,7 @@ std::expected<base::Timestamp, std::string> parse_instant(std::string_view what,
   if (const std::int64_t number = base::parse_integer(digits).value_or(-1); number >= 0) {
     // `date +%s` gives seconds.
     if (!text.starts_with('@')) return number_as_time(number).value_or(base::Timestamp(number));
+    TRY(check_milliseconds(fmt::format("{} @", what), number));
     return base::Timestamp(number);
   }
   const auto time = parse_time(text, now);
@@ -112,6 +114,14 @@ std::expected<base::Timestamp, std::string> parse_instant(std::string_view what,
   const std::string forms = "write a time like 2026-01-31T12:00:00Z, -1h or @MILLISECONDS";
   return std::unexpected(
       fmt::format("{} {}: {}", what, text, time.error().empty() ? forms : time.error()));
+}
+
+std::expected<void, std::string> check_milliseconds(std::string_view prefix, std::int64_t number) {
+  // From September 2001 to 2100.
+  if (number < 1'000'000'000 || number >= 4'102'444'800) return {};
+  return std::unexpected(fmt::format("{0}{1} counts milliseconds and is {2}; for {3} write {1}000",
+                                     prefix, number, base::iso_text(base::Timestamp(number)),
+                                     base::iso_text(base::Timestamp(number * kMsPerSecond))));
 }
 
 std::optional<base::Timestamp> number_as_time(std::int64_t number) {

@@ -23,6 +23,11 @@ namespace moldau::cmd {
                                                                         std::string_view text,
                                                                         base::Timestamp now);
 
+// Fails for a count of milliseconds since 1970 that is clearly one of seconds. The error is a
+// sentence that begins with `prefix` and the number.
+[[nodiscard]] std::expected<void, std::string> check_milliseconds(std::string_view prefix,
+                                                                  std::int64_t number);
+
 // If the digits of this number read as a time between 2001 and 2099 (20260131, 20260131120000,
 // seconds or milliseconds since 1970), that time.
 [[nodiscard]] std::optional<base::Timestamp> number_as_time(std::int64_t number);

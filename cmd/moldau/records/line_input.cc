@@ -8,6 +8,8 @@
 #include <unistd.h>
 #include <utility>
 
+#include <fmt/core.h>
+
 #include "base/result.h"
 #include "base/utf8.h"
 #include "cmd/moldau/common/output.h"
@@ -20,6 +22,13 @@ base::TextRule text_rule_of(LineOptions options) {
   using enum base::TextRule;
   if (options.is_text) return options.has_zeros ? kUtf8 : kNoZeroInFirstLine;
   return options.has_zeros ? kAnyBytes : kAnyBytesButZeroInFirstLine;
+}
+
+std::optional<std::string_view> compressor_of(std::string_view start) {
+  if (start.starts_with("\x1f\x8b")) return "gzip";
+  if (start.starts_with("\x28\xb5\x2f\xfd")) return "zstd";
+  if (start.starts_with("\3757zXZ")) return "xz";
+  return std::nullopt;
 }
 
 }  // namespace
@@ -125,6 +134,9 @@ void LineInput::decode(std::size_t fresh) {
     if (options_.is_csv) fault_ += ", or save it in Excel as \"CSV UTF-8\"";
     if (options_.is_csv && bytes.starts_with("PK\3\4")) {
       fault_ = path_ + " is a workbook or a ZIP archive; save the table as \"CSV UTF-8\"";
+    }
+    if (const auto program = lines_ == 0 ? compressor_of({buffer_.get(), end_}) : std::nullopt) {
+      fault_ = fmt::format("{0} is compressed with {1}; pipe it through {1} -dc", path_, *program);
     }
   }
   std::ranges::copy(decoded_, buffer_.get() + fresh);

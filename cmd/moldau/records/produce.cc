@@ -78,6 +78,10 @@ std::expected<ProducePlan, std::string> plan_of(const ProduceOptions& options,
                               !(options.key_encoding.subject && options.value_encoding.subject);
   plan.lines.is_text = plan.lines.is_csv || plan.json_lines || options.key_encoding.subject ||
                        options.value_encoding.subject;
+  // JSON has no use for raw bytes, and its encoding must be checked before a record is sent.
+  if (plan.json_lines || (options.value_encoding.subject && !plan.lines.has_plain_part)) {
+    plan.lines.raw = false;
+  }
   plan.topic = base::TopicName(options.topic);
   plan.producer = producer_options(options);
   plan.fits_batches = options.batch_bytes == client::ProducerOptions{}.batch_bytes;
@@ -292,8 +296,7 @@ void add_produce(CLI::App& app, Action& action) {
       "  moldau produce orders orders.jsonl --schema orders-value\n"
       "  moldau produce orders orders.csv --csv --key-column id\n"
       "  moldau produce images --file photo.jpg --file map.png --file-names --header type=image\n"
-      "  moldau consume orders --from beginning --exit --isolation read_committed --json |\n"
-      "    moldau produce copy --json-lines\n"
+      "  moldau consume orders --from beginning --exit --json | moldau produce copy --json-lines\n"
       "  echo '{\"key\":\"a\",\"value\":\"1\",\"headers\":{\"type\":\"new\"}}' | "
       "moldau produce orders -J");
   command->callback(

@@ -1,6 +1,7 @@
 #include "cmd/moldau/records/produce_run.h"
 
 #include <algorithm>
+#include <cctype>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -27,7 +28,9 @@ bool is_inside_quotes(std::string_view line, std::size_t at) {
   if (!line.substr(0, at).contains(quote)) return false;
   bool inside = false;
   for (std::size_t i = 0; i < at; ++i) {
-    if (line[i] == quote) inside = !inside;
+    // A quote behind a digit or a letter opens nothing, as in 5" disk.
+    const bool may_open = i == 0 || std::isalnum(static_cast<unsigned char>(line[i - 1])) == 0;
+    if (line[i] == quote) inside = !inside && may_open;
     if (line[i] == '\\' && inside) ++i;
   }
   return inside && line.substr(at).contains(quote);
@@ -261,11 +264,6 @@ rt::Task<ClientResult<void>> ProduceRun::send_lines(std::string path) {
       if (const auto encoded = encode(*record); !encoded) {
         co_return stop_at_record(input->place() + ": " + encoded.error());
       }
-      if (record->lacks_value && !std::exchange(warned_of_tombstone_, true)) {
-        warn(input->place(),
-             "the line has no \"value\", so it is sent as a tombstone, which deletes its key from "
-             "a compacted topic; write \"value\": null where that is meant");
-      }
       if (target_.cares_for_content() || record->saved || record->record.timestamp != now_) {
         for (const std::string& text : target_warnings(*record)) warn(input->place(), text);
       }
@@ -356,6 +354,8 @@ std::expected<InputRecord, std::string> ProduceRun::record_of(std::string_view l
   if (plan_.json_lines) {
     InputRecord read = TRY(json_.parse(line));
     if (plan_.partition || plan_.partitions_anew) read.partition = plan_.partition;
+    if (auto why = target_.expiry(read.record.timestamp, now_))
+      return std::unexpected(std::move(*why));
     if (read.record.timestamp == base::kNoTimestamp) read.record.timestamp = stamp_;
     return read;
   }
@@ -367,6 +367,11 @@ std::expected<InputRecord, std::string> ProduceRun::record_of(std::string_view l
   if (!plan_.key_separator.empty()) {
     const std::size_t at = line.find(plan_.key_separator);
     if (at != std::string_view::npos) {
+      if (!plan_.lines.raw && is_inside_quotes(line, at)) {
+        return std::unexpected(
+            "-K would split the line inside quotes; use --csv, --json-lines or a separator that no "
+            "key holds, or give --raw to split it there");
+      }
       record.key = base::as_bytes(line.substr(0, at));
       record.value = base::as_bytes(line.substr(at + plan_.key_separator.size()));
     }
@@ -449,13 +454,7 @@ void ProduceRun::check_line(const LineInput& input, std::string_view line,
          "the input looks like CSV, but -K only splits each line once, keeps quotes and sends a "
          "header as a record; to read CSV, use --csv --key-column NAME");
   }
-  if (const std::size_t at = line.find(plan_.key_separator); at != std::string_view::npos) {
-    if (!is_inside_quotes(line, at) || std::exchange(warned_of_quotes_, true)) return;
-    return warn(input.place(),
-                "the line is split inside quotes, since -K does not read CSV; use --csv, "
-                "--json-lines, or a separator that no key holds");
-  }
-  if (warned_of_separator_ || plan_.key) return;
+  if (warned_of_separator_ || plan_.key || line.contains(plan_.key_separator)) return;
   warned_of_separator_ = true;
   progress_.clear();
   print_error(input.place() + " has no key separator \"" + printable(plan_.key_separator) +

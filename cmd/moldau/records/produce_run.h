@@ -135,9 +135,7 @@ class ProduceRun {
   client::DeliveryTag last_committed_ = 0;
   bool input_failed_ = false;
   bool warned_of_separator_ = false;
-  bool warned_of_quotes_ = false;
   bool warned_of_csv_ = false;
-  bool warned_of_tombstone_ = false;
 };
 
 }  // namespace moldau::cmd

@@ -4,9 +4,11 @@
 #include <limits>
 
 #include "base/base64.h"
+#include "base/result.h"
 #include "base/utf8.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
+#include "cmd/moldau/common/time_text.h"
 #include "cmd/moldau/records/json_members.h"
 
 namespace moldau::cmd {
@@ -149,8 +151,12 @@ std::expected<InputRecord, std::string> JsonRecordReader::parse(std::string_view
     }
   }
   result.record.headers = headers_;
-  result.lacks_value =
-      !result.record.value && !members->contains("value") && !members->contains("value_base64");
+  // A tombstone deletes its key from a compacted topic, so a forgotten value must not pass for one.
+  if (!members->contains("value") && !members->contains("value_base64")) {
+    return std::unexpected(R"(the line has no "value"; a tombstone is "value": null)");
+  }
+  // A saved record may have any timestamp.
+  if (!result.saved) TRY(check_milliseconds("\"timestamp\" ", result.record.timestamp.value()));
   return result;
 }
 

@@ -42,8 +42,7 @@ struct DecodedFrom {
 struct InputRecord {
   record::NewRecord record;
   std::optional<base::PartitionIndex> partition;
-  bool saved = false;        // the line has an offset, so `consume` has printed it
-  bool lacks_value = false;  // The record is a tombstone, and its line does not ask for one.
+  bool saved = false;  // the line has an offset, so `consume` has printed it
   std::optional<DecodedFrom> key_from;
   std::optional<DecodedFrom> value_from;
 };

@@ -145,12 +145,19 @@ TEST(RecordJson, ReadsWhatPeopleWrite) {
 TEST(RecordJson, TellsAMissingValueFromNull) {
   JsonRecordReader reader;
   for (const char* line : {"{}", R"({"key": "a", "headers": {"value": "b"}})"}) {
-    EXPECT_TRUE(reader.parse(line)->lacks_value) << line;
+    EXPECT_FALSE(reader.parse(line)) << line;
   }
   for (const char* line : {R"({"value": null})", R"({"value": ""})", R"({"value": {}})",
                            R"({"value_base64": null})", R"({"value_base64": "YQ=="})"}) {
-    EXPECT_FALSE(reader.parse(line)->lacks_value) << line;
+    EXPECT_TRUE(reader.parse(line)) << line;
   }
+}
+
+TEST(RecordJson, RefusesSecondsUnlessTheRecordWasSavedSo) {
+  JsonRecordReader reader;
+  EXPECT_FALSE(reader.parse(R"({"timestamp": 1769860800, "value": "v"})"));
+  EXPECT_TRUE(reader.parse(R"({"timestamp": 1769860800000, "value": "v"})"));
+  EXPECT_TRUE(reader.parse(R"({"offset": 0, "timestamp": 1769860800, "value": "v"})"));
 }
 
 TEST(RecordJson, WhatIsNoStringIsSentAsItIsWritten) {

@@ -57,10 +57,7 @@ rt::Task<schema_client::Result<std::optional<SchemaEncoding>>> SchemaEncoding::o
 
 std::expected<std::string, std::string> SchemaEncoding::payload_of(std::string_view json,
                                                                    std::string_view message) const {
-  auto payload = serde::from_json(*loaded_.schema, json, message, time_warnings_);
-  for (const serde::Error& warning : std::exchange(time_warnings_.fresh, {})) {
-    print_error("warning: subject " + subject() + ": " + warning.text());
-  }
+  auto payload = loaded_.schema->from_input(json, message);
   if (payload && !warned_of_numbering_) {
     const auto warning = serde::unclear_message(*loaded_.schema, base::as_bytes(*payload));
     if (warning) print_error("warning: subject " + subject() + ": " + warning->text());

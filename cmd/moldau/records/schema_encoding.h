@@ -11,7 +11,6 @@
 #include <CLI/CLI.hpp>
 
 #include "schema_client/stored_schema.h"
-#include "serde/time_warnings.h"
 
 namespace moldau::cmd {
 
@@ -45,7 +44,6 @@ class SchemaEncoding {
   EncodingOptions options_;
   std::string encoded_;
   mutable bool warned_of_numbering_ = false;
-  mutable serde::TimeWarnings time_warnings_;
 };
 
 }  // namespace moldau::cmd

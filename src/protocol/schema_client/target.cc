@@ -146,6 +146,14 @@ bool Target::has_expired(base::Timestamp timestamp, base::Timestamp now) const {
          now.value() - timestamp.value() > retention_ms;
 }
 
+std::optional<std::string> Target::expiry(base::Timestamp timestamp, base::Timestamp now) const {
+  if (!described || !has_expired(timestamp, now)) return std::nullopt;
+  return fmt::format(
+      "the record is older than retention.ms={1} of topic {0}, which may delete it at once; to "
+      "keep such records, first run: moldau config set topic {0} retention.ms=-1",
+      topic.view(), retention_ms);
+}
+
 bool TargetWarnings::first(Kind kind) {
   const bool given = given_[kind];
   given_[kind] = true;
@@ -175,10 +183,7 @@ std::optional<std::string> TargetWarnings::of_time(const Target& target, base::T
         "once; check its retention.ms, which this command could not read (DescribeConfigs)",
         topic);
   }
-  return fmt::format(
-      "the record is older than retention.ms={1} of topic {0}, which may delete it at once; to "
-      "keep such records, first run: moldau config set topic {0} retention.ms=-1",
-      topic, target.retention_ms);
+  return target.expiry(timestamp, now);
 }
 
 std::vector<std::string> TargetWarnings::of(const Target& target, const record::NewRecord& record,

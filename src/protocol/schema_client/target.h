@@ -48,6 +48,10 @@ struct Target {
   // checked.
   [[nodiscard]] std::optional<std::string> refusal(const record::NewRecord& record) const;
   [[nodiscard]] bool has_expired(base::Timestamp timestamp, base::Timestamp now) const;
+  // Returns why a tool must not write a record with this timestamp from its input: the topic's
+  // retention is known to have passed it. A retention that is only guessed gets a warning instead.
+  [[nodiscard]] std::optional<std::string> expiry(base::Timestamp timestamp,
+                                                  base::Timestamp now) const;
 };
 
 // Fetches the topic's settings and subjects. Fails only if the topic has no metadata. If `registry`

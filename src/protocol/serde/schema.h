@@ -100,6 +100,10 @@ class Schema {
   // The payload of what to_json() writes. `type` names a Protobuf message; empty for the first.
   [[nodiscard]] virtual Result<std::string> from_json(std::string_view json,
                                                       std::string_view type) const = 0;
+  // Like from_json(), for what a person or a program has written. It also refuses a number for a
+  // time that is clearly in another unit than the schema names, which a stored record may have.
+  [[nodiscard]] virtual Result<std::string> from_input(std::string_view json,
+                                                       std::string_view type) const = 0;
 };
 
 using SchemaPtr = std::shared_ptr<const Schema>;

@@ -52,7 +52,7 @@ Refusable<ProducedPart> produced_part(const Call& call, bool is_key,
 // Nobody types the quotes around a key that is a string.
 serde::Result<std::string> payload_by(const serde::Schema& schema, const ProducedPart& part) {
   const std::string text = part.text.value_or("");
-  auto payload = schema.from_json(text, part.message);
+  auto payload = schema.from_input(text, part.message);
   if (const auto doubt =
           payload ? serde::unclear_message(schema, base::as_bytes(*payload)) : std::nullopt) {
     return std::unexpected(*doubt);
@@ -60,7 +60,7 @@ serde::Result<std::string> payload_by(const serde::Schema& schema, const Produce
   if (payload || !part.is_key || text.find_first_of("{[\"") == 0) return payload;
   std::string quoted;
   base::append_json_string(quoted, text);
-  return schema.from_json(quoted, part.message);
+  return schema.from_input(quoted, part.message);
 }
 
 Refusable<void> refuse_unencoded(const ProducedPart& part, bool demanded, std::string why) {

@@ -6,7 +6,6 @@
 #include "serde/internal/reachable.h"
 #include "serde/internal/steps.h"
 #include "serde/resolving.h"
-#include "serde/time_warnings.h"
 
 namespace moldau::serde::avro {
 namespace {
@@ -83,6 +82,12 @@ class AvroSchema final : public Schema {
     return TRY(encode(*model_.root, text)).payload;
   }
 
+  Result<std::string> from_input(std::string_view text, std::string_view) const override {
+    Encoded encoded = TRY(encode(*model_.root, text));
+    if (encoded.wrong_unit) return std::unexpected(std::move(*encoded.wrong_unit));
+    return std::move(encoded.payload);
+  }
+
  private:
   std::vector<Reference> references_;
   Model model_;
@@ -106,19 +111,6 @@ bool resolves_in_java(const Schema& reader, const Schema& writer, Steps& left) {
   return internal::within(left, avro::kComparisonStepsMax, [&](Steps& steps) {
     return avro::differences(*read, *written, steps, avro::Rules::kJava).empty();
   });
-}
-
-Result<std::string> from_json(const Schema& schema, std::string_view json, std::string_view type,
-                              TimeWarnings& warnings) {
-  const avro::Type* root = avro::root_of(schema);
-  if (root == nullptr) return schema.from_json(json, type);
-  avro::Encoded encoded = TRY(avro::encode(*root, json));
-  for (Error& warning : encoded.warnings) {
-    if (warnings.fields.size() < kWarnedFieldsMax && warnings.fields.insert(warning.path).second) {
-      warnings.fresh.push_back(std::move(warning));
-    }
-  }
-  return std::move(encoded.payload);
 }
 
 }  // namespace moldau::serde

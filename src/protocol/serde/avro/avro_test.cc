@@ -2,7 +2,6 @@
 #include <gtest/gtest.h>
 
 #include "serde/internal/checks_test.h"
-#include "serde/time_warnings.h"
 
 namespace moldau::serde::avro {
 namespace {
@@ -212,20 +211,22 @@ TEST(Avro, ReadsJsonExactlyOrRefusesIt) {
   }
 }
 
-TEST(Avro, WarnsOfATimeInAnotherUnitOnce) {
+TEST(Avro, RefusesAnInputWithATimeInAnotherUnit) {
   const std::string_view date = R"({"type":"int","logicalType":"date"})";
   const std::string_view millis = R"(["null",{"type":"long","logicalType":"timestamp-millis"}])";
   const std::string_view micros =
       R"({"type":"long","connect.name":"io.debezium.time.MicroTimestamp"})";
   const std::tuple<std::string_view, std::string_view, std::string_view> cases[] = {
-      {date, "20260131", "a: The type counts days since 1970, so 20260131 is written as a day"},
+      {date, "20260131", "a: The type counts days since 1970, so 20260131 would be a day"},
       {date, "1769860800", "after the year 9999"},
-      {millis, "1769860800", R"(is written as "1970-01-21T11:37:40.800Z")"},
+      {millis, "1769860800", R"(would be "1970-01-21T11:37:40.800Z")"},
       {millis, "20260131", "counts milliseconds"},
       {millis, "1769860800000000", "after the year 9999"},
       {micros, "1769860800000", "counts microseconds"},
       {date, "20484", ""},
       {date, "2932896", ""},
+      {date, "2147483647", ""},
+      {micros, "9223372036825200000", ""},
       {millis, "0", ""},
       {millis, "-86400000000", ""},
       {millis, "1769860800000", ""},
@@ -238,13 +239,11 @@ TEST(Avro, WarnsOfATimeInAnotherUnitOnce) {
   for (const auto& [type, value, part] : cases) {
     const SchemaPtr parsed = schema(with_field(type));
     const std::string text = fmt::format(R"({{"a":{}}})", value);
-    TimeWarnings warnings;
-    for (int round = 0; round < 2; ++round) {
-      EXPECT_EQ(from_json(*parsed, text, "", warnings).value_or("failed"),
-                parsed->from_json(text, "").value_or(""));
-    }
-    EXPECT_EQ(warnings.fresh.size(), part.empty() ? 0U : 1U) << value;
-    EXPECT_TRUE(says(warnings.fresh.empty() ? "" : warnings.fresh[0].text(), part)) << value;
+    const auto stored = parsed->from_json(text, "");
+    ASSERT_TRUE(stored) << value;
+    const auto input = parsed->from_input(text, "");
+    ASSERT_EQ(input.has_value(), part.empty()) << value;
+    EXPECT_TRUE(input ? *input == *stored : input.error().text().contains(part)) << value;
   }
 }
 

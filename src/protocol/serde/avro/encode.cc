@@ -34,7 +34,7 @@ class Encoder {
   explicit Encoder(std::int64_t& steps) : steps_(steps), chooser_(steps) {}
 
   std::string take() { return std::move(out_); }
-  std::vector<Error> take_warnings() { return std::move(warnings_); }
+  std::optional<Error> take_wrong_unit() { return std::move(wrong_unit_); }
 
   Result<void> put(const Type& type, const json::Value& value, Notation notation) {
     if (!spend(value)) return refuse("The unions and defaults take too many steps to resolve.");
@@ -119,12 +119,17 @@ class Encoder {
   }
 
   void check_unit(const Type& type, std::int64_t number) {
-    if (warnings_.size() == errors::kReportedMax) return;
-    auto warning = type.connect_type.is_time()
-                       ? warning_about_unit(logical_form_of(type.connect_type, type.kind), number)
-                       : warning_about_unit(type, number);
-    if (!warning || std::ranges::count(warnings_, field_, &Error::path) > 0) return;
-    warnings_.push_back({.path = std::string(field_), .message = std::move(*warning)});
+    if (wrong_unit_) return;
+    if (type.connect_type.is_time()) {
+      return check_unit(logical_form_of(type.connect_type, type.kind), number);
+    }
+    const std::optional<std::string> why = wrong_unit(type, number);
+    if (!why) return;
+    std::string example;
+    append_integer(example, type, 0);
+    wrong_unit_ =
+        Error{.path = std::string(field_),
+              .message = *why + " Write it in that unit, or as text like " + example + "."};
   }
 
   template <class Real, class Bits>
@@ -187,12 +192,12 @@ class Encoder {
   Result<void> put_branch(const Type& type, std::size_t index, const json::Value& value,
                           Notation notation) {
     const std::size_t start = out_.size();
-    const std::size_t warnings = warnings_.size();
+    const bool had_wrong_unit = wrong_unit_.has_value();
     put_count(index);
     Result<void> done = put(*type.inner[index], value, notation);
     if (done) return done;
     out_.resize(start);
-    warnings_.resize(warnings);
+    if (!had_wrong_unit) wrong_unit_.reset();
     return done;
   }
 
@@ -256,7 +261,7 @@ class Encoder {
   std::size_t depth_ = 0;
   std::string out_;
   std::string_view field_;  // the nearest around the current value
-  std::vector<Error> warnings_;
+  std::optional<Error> wrong_unit_;
 };
 
 }  // namespace
@@ -277,7 +282,7 @@ Result<Encoded> encode(const Type& type, std::string_view text) {
   // What the limits of a reader refuse is not written.
   Steps left = INT64_MAX;
   TRY(check(type, base::as_bytes(payload), left));
-  return Encoded{.payload = std::move(payload), .warnings = encoder.take_warnings()};
+  return Encoded{.payload = std::move(payload), .wrong_unit = encoder.take_wrong_unit()};
 }
 
 std::optional<std::string> encode_default(const Type& type, const json::Value& value,

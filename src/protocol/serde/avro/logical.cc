@@ -267,11 +267,14 @@ std::optional<std::int64_t> parse_integer(const Type& type, const json::Value& v
   return number;
 }
 
-std::optional<std::string> warning_about_unit(const Type& type, std::int64_t number) {
+std::optional<std::string> wrong_unit(const Type& type, std::int64_t number) {
   // A time of our days in a coarser unit, or its digits such as 20260131, is at least this number.
   // It then falls within so many seconds after 1970 began. In a finer unit it is beyond 9999.
   constexpr std::int64_t kTellTale = 10'000'000;
   if (type.logical == Logical::kNone || type.logical == Logical::kTime) return std::nullopt;
+  // Databases write "infinity" as a number at or near the largest.
+  const std::int64_t largest = type.kind == Kind::kInt ? INT32_MAX : INT64_MAX;
+  if (number >= largest - largest / 1000 && number <= largest) return std::nullopt;
   const bool is_date = type.logical == Logical::kDate;
   const std::int64_t seconds = is_date ? 0 : number / ticks_per_second(type);
   const bool is_late = (is_date ? number : seconds / kSecondsPerDay) > kLastDay;
@@ -279,11 +282,8 @@ std::optional<std::string> warning_about_unit(const Type& type, std::int64_t num
   std::string meaning = is_late ? "a day after the year 9999" : "";
   if (!is_late) append_integer(meaning, type, number);
   const std::string_view unit = type.scale == 3 ? "milli" : type.scale == 6 ? "micro" : "nano";
-  return fmt::format(
-      "The type counts {} since 1970, so {} is written as {}. If you meant another time, give it "
-      "as text, like \"2026-01-31{}{}\".",
-      is_date ? "days" : std::string(unit) + "seconds", number, meaning, is_date ? "" : "T12:00:00",
-      type.logical == Logical::kTimestamp ? "Z" : "");
+  return fmt::format("The type counts {} since 1970, so {} would be {}.",
+                     is_date ? "days" : std::string(unit) + "seconds", number, meaning);
 }
 
 void append_binary(std::string& out, const Type& type, std::string_view bytes) {

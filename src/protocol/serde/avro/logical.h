@@ -27,8 +27,8 @@ void append_integer(std::string& out, const Type& type, std::int64_t value);
 [[nodiscard]] std::optional<std::int64_t> parse_time(const Type& type, std::string_view text);
 // Of a number, or of a time as text.
 [[nodiscard]] std::optional<std::int64_t> parse_integer(const Type& type, const json::Value& value);
-// A sentence, if this number of a date or a timestamp looks like one in another unit.
-[[nodiscard]] std::optional<std::string> warning_about_unit(const Type& type, std::int64_t number);
+// A sentence, if this number of a date or a timestamp is clearly one in another unit.
+[[nodiscard]] std::optional<std::string> wrong_unit(const Type& type, std::int64_t number);
 
 // A value of bytes or of a fixed; base64 without a logical type.
 void append_binary(std::string& out, const Type& type, std::string_view bytes);

@@ -139,7 +139,7 @@ enum class Rules : std::uint8_t { kStrict, kJava };
 [[nodiscard]] Result<void> decode(const Type& type, base::Bytes payload, std::string& out);
 struct Encoded {
   std::string payload;
-  std::vector<Error> warnings;  // about the units of times. A path is only its field's name.
+  std::optional<Error> wrong_unit;  // of the first such time. The path is only its field's name.
 };
 [[nodiscard]] Result<Encoded> encode(const Type& type, std::string_view text);
 // Nothing if it does not fit. Takes what it spends off `steps`.

@@ -2,7 +2,10 @@
 
 #include <algorithm>
 
+#include "base/result.h"
 #include "serde/avro/connect.h"
+#include "serde/avro/logical.h"
+#include "serde/internal/errors.h"
 
 namespace moldau::serde::json_schema {
 
@@ -106,6 +109,33 @@ avro::ConnectType Defaults::connect_type_of(const Nodes& nodes) {
     found = node->connect_type;
   }
   return found;
+}
+
+Result<void> Defaults::check_time_units(const json::Value& value, Place* place) {
+  if (place == nullptr || steps_ < 0) return {};
+  if (value.is(json::Kind::kNumber)) {
+    if (!place->connect_type) place->connect_type = connect_type_of(place->nodes->first);
+    const avro::ConnectType type = *place->connect_type;
+    if (!type.is_time()) return {};
+    const avro::Kind kind =
+        type.logical == avro::Logical::kDate ? avro::Kind::kInt : avro::Kind::kLong;
+    const avro::Type time = avro::logical_form_of(type, kind);
+    const auto number = avro::parse_integer({.kind = avro::Kind::kLong}, value);
+    const auto why = number ? avro::wrong_unit(time, *number) : std::nullopt;
+    if (why) return errors::refuse("{} Write it in that unit.", *why);
+  }
+  if (!value.items.empty() && !place->is_open) open(*place);
+  for (std::size_t i = 0; i < value.items.size(); ++i) {
+    const json::Value& item = value.items[i];
+    if (!value.is(json::Kind::kObject)) {
+      TRY(errors::in_item(check_time_units(item, place->items), i));
+      continue;
+    }
+    const auto found = place->properties.find(item.key);
+    Place* inner = found != place->properties.end() ? found->second : place->others;
+    TRY(errors::in_field(check_time_units(item, inner), item.key));
+  }
+  return {};
 }
 
 bool Defaults::put_connect_value(std::string& out, const json::Value& value, Place* place,

@@ -26,6 +26,10 @@ class Defaults {
   Defaults(const Node& written, const Node& latest, Reading& reading);
 
   void append(std::string& out, const json::Value& record) { put(out, record, root_, ""); }
+  // Fails for a number that is clearly in another unit than its Kafka Connect time.
+  [[nodiscard]] Result<void> check_time_units(const json::Value& record) {
+    return check_time_units(record, root_);
+  }
 
  private:
   // Maps each schema node to whether it applies to every value, and not only as one of several
@@ -50,6 +54,7 @@ class Defaults {
   void open(Place& place);
   void add_default(Place& place, std::string_view name, const Nodes& nodes);
   [[nodiscard]] avro::ConnectType connect_type_of(const Nodes& nodes);
+  [[nodiscard]] Result<void> check_time_units(const json::Value& value, Place* place);
   // Appends `value` to `out` as JSON, with the defaults filled in. `field` is the nearest declared
   // property around the value.
   void put(std::string& out, const json::Value& value, Place* place, std::string_view field);

@@ -126,6 +126,15 @@ class JsonSchema final : public Schema {
     return payload;
   }
 
+  Result<std::string> from_input(std::string_view text, std::string_view type) const override {
+    std::string payload = TRY(from_json(text, type));
+    if (!model_.has_connect_types) return payload;
+    const json::Document document = TRY(read_unambiguous(text));
+    Reading unused;
+    TRY(Defaults(*model_.nodes[0], *model_.nodes[0], unused).check_time_units(document.root()));
+    return payload;
+  }
+
  private:
   using Unchecked = std::optional<std::string_view>;
 

@@ -35,6 +35,17 @@ struct Case {
   std::string_view part;   // of the error
 };
 
+TEST(JsonSchema, RefusesAnInputWithATimeInAnotherUnitThanConnects) {
+  const SchemaPtr bet = schema(
+      "{'properties': {'id': {'type': 'integer'}, 'at': {'oneOf': [{'type': 'null'}, "
+      "{'type': 'integer', 'title': 'org.apache.kafka.connect.data.Timestamp'}]}}}");
+  EXPECT_TRUE(bet->from_input(json_of("{'id': 1769860800, 'at': 1769860800000}"), {}));
+  EXPECT_TRUE(bet->from_input(json_of("{'at': null}"), {}));
+  const std::string seconds = json_of("{'at': 1769860800}");
+  EXPECT_TRUE(says(error_of(bet->from_input(seconds, {})), "counts milliseconds"));
+  EXPECT_TRUE(bet->from_json(seconds, {}));
+}
+
 TEST(JsonSchema, KeepsItsTextButForWhiteSpace) {
   const SchemaPtr bet = schema("{'title': 'Bet', 'maximum': 1.10, 'enum': [{'b':1, 'a':2}]}");
   EXPECT_EQ(bet->text(TextForm::kCanonical),

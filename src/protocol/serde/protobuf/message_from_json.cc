@@ -220,15 +220,27 @@ std::map<int, std::string> split_by_number(std::string_view bytes) {
   return fields;
 }
 
+Result<void> check_seconds(const json::Value& timestamp) {
+  constexpr std::int64_t kLastSecond = 253'402'300'799;
+  const json::Value* seconds = timestamp.find("seconds");
+  if (seconds == nullptr || base::parse_integer(seconds->text).value_or(0) <= kLastSecond)
+    return {};
+  return refuse(
+      "The type counts seconds since 1970, so {} would be a day after the year 9999. Write it in "
+      "that unit, or as text like \"2026-01-31T12:00:00Z\".",
+      seconds->text);
+}
+
 class MessageWriter {
  public:
-  explicit MessageWriter(const Types& types) : types_(types) {}
+  MessageWriter(const Types& types, TimeUnits units) : types_(types), units_(units) {}
 
   // The depth is that of the JSON, which its parser has limited.
   Result<void> message(const pb::Descriptor& type, const json::Value& value, std::string& out) {
     const Shape shape = shape_of(type);
     if (shape == Shape::kOnlyField) return whole_field(*type.field(0), value, out);
     if (shape == Shape::kValue) return any_value(type, value, out);
+    if (shape == Shape::kTimestamp && units_ == TimeUnits::kChecked) TRY(check_seconds(value));
     if (value.is(JsonKind::kObject)) return object(type, value, out);
     if (shape == Shape::kTimestamp) return put_timestamp(value.text, out);
     if (shape == Shape::kDuration) return put_duration(value.text, out);
@@ -435,6 +447,7 @@ class MessageWriter {
   }
 
   const Types& types_;
+  TimeUnits units_;
   std::size_t exact_json_bytes_ = 0;
   std::uint32_t precision_ = 0;  // of the current field
 };
@@ -455,8 +468,8 @@ const Field* field_named(const Types& types, const pb::Descriptor& type, std::st
 }
 
 Result<void> append_message(const Types& types, const pb::Descriptor& type,
-                            const json::Value& value, std::string& out) {
-  return MessageWriter(types).message(type, value, out);
+                            const json::Value& value, std::string& out, TimeUnits units) {
+  return MessageWriter(types, units).message(type, value, out);
 }
 
 }  // namespace moldau::serde::protobuf

@@ -56,8 +56,11 @@ struct Types {
 // By its name, its JSON name, or an extension's name in brackets; or null.
 [[nodiscard]] const pb::FieldDescriptor* field_named(const Types& types, const pb::Descriptor& type,
                                                      std::string_view name);
+// Whether the seconds of a Timestamp that is given as an object may be in another unit.
+enum class TimeUnits : std::uint8_t { kUnchecked, kChecked };
 // The bytes may lack a required field, or nest too deep: check_message() tells.
 [[nodiscard]] Result<void> append_message(const Types& types, const pb::Descriptor& type,
-                                          const json::Value& value, std::string& out);
+                                          const json::Value& value, std::string& out,
+                                          TimeUnits units);
 
 }  // namespace moldau::serde::protobuf

@@ -225,6 +225,17 @@ class ProtobufSchema final : public Schema {
 
   [[nodiscard]] Result<std::string> from_json(std::string_view text,
                                               std::string_view name) const override {
+    return encode(text, name, TimeUnits::kUnchecked);
+  }
+
+  [[nodiscard]] Result<std::string> from_input(std::string_view text,
+                                               std::string_view name) const override {
+    return encode(text, name, TimeUnits::kChecked);
+  }
+
+ private:
+  [[nodiscard]] Result<std::string> encode(std::string_view text, std::string_view name,
+                                           TimeUnits units) const {
     const pb::Descriptor* type = TRY(message_named(name));
     const json::Document document = TRY(json::Document::parse(text, json::Source::kRecord));
     const json::Value* named = document.root().find(kTypeMember);
@@ -233,12 +244,11 @@ class ProtobufSchema final : public Schema {
     }
     std::string payload = indexes_of(*type);
     const std::size_t begin = payload.size();
-    TRY(append_message(types_, *type, document.root(), payload));
+    TRY(append_message(types_, *type, document.root(), payload, units));
     TRY(check_message(types_, *type, std::string_view(payload).substr(begin)));
     return payload;
   }
 
- private:
   // An unclear text stays one, since it may be that of an id with records.
   [[nodiscard]] Layout own_layout() const {
     return origin_.unclear ? Layout::kInOrder : Layout::kDeclared;

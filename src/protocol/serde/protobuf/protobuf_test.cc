@@ -51,6 +51,15 @@ std::string repeated(std::string_view text, std::size_t times) {
   return all;
 }
 
+TEST(Protobuf, RefusesAnInputWithMillisecondsForSeconds) {
+  const SchemaPtr schema = proto(R"(syntax = "proto3"; import "google/protobuf/timestamp.proto";
+      message M { google.protobuf.Timestamp at = 1; })");
+  EXPECT_TRUE(schema->from_input(R"({"at":{"seconds":1769860800}})", {}));
+  EXPECT_TRUE(schema->from_input(R"({"at":"1970-01-21T11:37:40Z"})", {}));
+  EXPECT_FALSE(schema->from_input(R"({"at":{"seconds":1769860800000}})", {}));
+  EXPECT_TRUE(schema->from_json(R"({"at":{"seconds":1769860800000}})", {}));
+}
+
 constexpr std::string_view kBet = R"(syntax = "proto3";
 package bets.v1;
 
