@@ -7,9 +7,11 @@
 #include <tuple>
 #include <utility>
 
+#include "base/nearest_word.h"
 #include "base/text.h"
 #include "config/internal/values_reader.h"
 #include "config/memory_budget.h"
+#include "config/mistakes.h"
 #include "config/table.h"
 #include "config/tls_settings.h"
 
@@ -333,19 +335,7 @@ Layers file_layer(const Properties& properties) {
   return layers;
 }
 
-}  // namespace
-
-std::string LogSettings::absolute_path(const std::string& dir) const {
-  if (dir.starts_with('/') || working_directory.empty()) return dir;
-  return working_directory + (working_directory.ends_with('/') ? "" : "/") + dir;
-}
-
-bool LoadedConfig::ok() const {
-  return std::ranges::none_of(
-      problems, [](const Problem& problem) { return problem.kind == Problem::Kind::kError; });
-}
-
-LoadedConfig load(const Properties& properties) {
+LoadedConfig read_config(const Properties& properties) {
   LoadedConfig loaded;
   BrokerConfig& config = loaded.config;
   config.layers = file_layer(properties);
@@ -384,10 +374,84 @@ LoadedConfig load(const Properties& properties) {
     auto problem = judge(name, property, config, loaded.problems.size() < kSuggestionsMax);
     if (problem) loaded.problems.push_back(std::move(*problem));
   }
-  if (auto problem = zookeeper_file(properties)) loaded.problems = {std::move(*problem)};
-  std::ranges::sort(loaded.problems, {}, [](const Problem& problem) {
+  return loaded;
+}
+
+// A file that all nodes share has keys for listeners of other nodes, but its map names those.
+std::optional<std::string> misspelt_listener(const std::string& name, const BrokerConfig& config) {
+  const auto split = split_listener_key(name);
+  if (!split || find_broker_key(name) == nullptr || !is_guard_key(split->key)) return std::nullopt;
+  const std::string typed(split->listener);
+  const Layers& layers = config.layers;
+  std::vector<std::string> names{"http", "syslog"};
+  for (const auto& entry : split_list(layers.get("listener.security.protocol.map").value_or(""))) {
+    names.push_back(base::lower(base::trim(entry.substr(0, entry.find(':')))));
+  }
+  std::vector<std::string> own;
+  for (const auto* listeners :
+       {&config.network.broker_listeners, &config.network.controller_listeners}) {
+    for (const Listener& listener : *listeners) own.push_back(base::lower(listener.name));
+  }
+  if (std::ranges::count(names, typed) + std::ranges::count(own, typed) > 0) return std::nullopt;
+  for (const std::string& listener : own) {
+    const std::string meant =
+        "listener.name." + listener + name.substr(name.find('.', sizeof("listener.name")));
+    const std::string_view word = listener;
+    // By the first letter, "internal" is no mistyped "external".
+    if (word.starts_with(typed.front()) && !layers.file.contains(meant) &&
+        base::nearest_word(typed, {&word, 1})) {
+      return name + " would guard nothing: no listener has that name; did you mean " + meant +
+             "? Correct it, or delete it";
+    }
+  }
+  return std::nullopt;
+}
+
+void refuse_mistakes(const Properties& properties, LoadedConfig& loaded) {
+  std::map<std::string, Problem> problems;
+  for (const Problem& problem : loaded.problems) problems[problem.key] = problem;
+  for (const auto& [name, property] : properties.entries()) {
+    const auto known = problems.find(name);
+    // An error about the value is more exact, unless it shows a value that looks right.
+    if (known != problems.end() && known->second.kind == Problem::Kind::kError &&
+        !invisible_character(property.value)) {
+      continue;
+    }
+    auto mistake = setting_mistake(name, property.value);
+    if (!mistake) mistake = misspelt_listener(name, loaded.config);
+    if (!mistake) continue;
+    problems[name] = {.kind = Problem::Kind::kError,
+                      .key = name,
+                      .message = std::move(*mistake),
+                      .line = property.line};
+  }
+  loaded.problems.clear();
+  for (auto& [key, problem] : problems) loaded.problems.push_back(std::move(problem));
+}
+
+void sort_problems(std::vector<Problem>& problems) {
+  std::ranges::sort(problems, {}, [](const Problem& problem) {
     return std::tuple(problem.kind != Problem::Kind::kError, problem.line, problem.key);
   });
+}
+
+}  // namespace
+
+std::string LogSettings::absolute_path(const std::string& dir) const {
+  if (dir.starts_with('/') || working_directory.empty()) return dir;
+  return working_directory + (working_directory.ends_with('/') ? "" : "/") + dir;
+}
+
+bool LoadedConfig::ok() const {
+  return std::ranges::none_of(
+      problems, [](const Problem& problem) { return problem.kind == Problem::Kind::kError; });
+}
+
+LoadedConfig load(const Properties& properties) {
+  LoadedConfig loaded = read_config(properties);
+  refuse_mistakes(properties, loaded);
+  if (auto problem = zookeeper_file(properties)) loaded.problems = {std::move(*problem)};
+  sort_problems(loaded.problems);
   return loaded;
 }
 
@@ -398,7 +462,10 @@ LoadedConfig load_anew(const Layers& layers) {
       if (layer == &layers.file || is_readable(name, text)) properties.set(name, text);
     }
   }
-  return load(properties);
+  // Mistakes are refused when they are set. One that is stored must not disable the other values.
+  LoadedConfig loaded = read_config(properties);
+  sort_problems(loaded.problems);
+  return loaded;
 }
 
 std::expected<std::map<std::string, std::int32_t>, std::string> parse_connection_overrides(

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "config/image_variables.h"
 #include "config/internal/variable_reader.h"
+#include "config/mistakes.h"
 #include "config/table.h"
 
 namespace moldau::config {
@@ -114,7 +115,7 @@ void apply_prefix(internal::VariableReader& reader, std::string_view prefix, boo
     const Key* known = find_broker_key(key);
     if (says_nothing(known, value)) continue;
     if (known != nullptr || only_settings || key.starts_with("config.providers.") ||
-        key == "zookeeper.connect") {
+        key == "zookeeper.connect" || key_mistake(key, value)) {
       reader.properties().set(key, without_escapes(key, value));
       applied.variables[key] = name;
     } else if (const auto nearest = nearest_key(Scope::kBroker, key)) {
@@ -146,6 +147,13 @@ void apply_table(internal::VariableReader& reader) {
 AppliedEnvironment apply_environment(const ProviderSources& sources, Properties& properties) {
   AppliedEnvironment applied;
   internal::VariableReader reader(sources, properties, applied);
+  for (const auto& [name, value] : sources.environment) {
+    const std::size_t start = name.find(kApachePrefix);
+    if (start == std::string::npos) continue;
+    if (const auto code = invisible_character(name.substr(0, start))) {
+      reader.fail(name, "begins with the invisible character " + *code + ": type its name again");
+    }
+  }
   const bool was_alone = internal::is_for_lone_node(reader);
   apply_prefix(reader, kApachePrefix, false);
   apply_prefix(reader, kBitnamiPrefix, false);

@@ -16,8 +16,8 @@ struct JavaGuard {
   std::string_view consequence;
 };
 
-// client/tls_keys.cc refuses these where TLS is used.
-constexpr std::string_view kStopsTls = "A listener with TLS does not start with this setting.";
+// client/tls_keys.cc also refuses a stored one where TLS is used.
+constexpr std::string_view kStopsTls = "TLS can use only OpenSSL's algorithms and checks.";
 
 constexpr JavaGuard kJavaGuards[] = {
     {"alter.config.policy.class.name", "",

@@ -1,5 +1,6 @@
 // A guard is a setting with which Apache Kafka restricts access, and which this node cannot
-// enforce. A node that starts with one is more open than its settings say. Pure; any loop.
+// enforce. A node refuses one in its file and as a change, but the metadata may hold one that
+// Apache Kafka or an older release has stored. Pure; any loop.
 #pragma once
 
 #include <optional>

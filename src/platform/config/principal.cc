@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "config/access_settings.h"
+#include "config/mistakes.h"
 #include "config/residency.h"
 #include "config/value.h"
 
@@ -36,18 +37,41 @@ bool is_list_of_names(std::string_view name) {
   });
 }
 
-// "CN=ann, O=bank", "CN = ann" and "/CN=ann", as keytool and openssl print it; "cn=ann", as LDAP
-// does; or "ann=us bob".
-bool is_misspelt_subject(std::string_view name) {
-  // Of RFC 2253. Other attributes are written in digits, without blanks.
+// Of RFC 2253. Other attributes are written in digits, without blanks.
+bool is_subject_type(std::string_view type) {
   constexpr std::string_view kTypes[] = {"CN", "L", "ST", "O", "OU", "C", "STREET", "DC", "UID"};
-  return std::ranges::any_of(subject_parts(name), [&](const std::string& part) {
-    if (!part.contains('=')) return false;
-    std::string type = part.substr(0, part.find('='));
-    if (std::ranges::count(kTypes, type) > 0) return false;
-    type = base::upper(type);
-    return std::ranges::count(kTypes, type) > 0 || part.contains(' ') || part.starts_with('/');
+  return std::ranges::count(kTypes, type) > 0;
+}
+
+// "CN=ann, O=bank", "CN = ann" and "/CN=ann", as keytool and openssl print it; or "ann=us bob".
+bool is_misspelt_subject(std::string_view name) {
+  return std::ranges::any_of(subject_parts(name), [](const std::string& part) {
+    return part.contains('=') && !is_subject_type(base::upper(part.substr(0, part.find('=')))) &&
+           (part.contains(' ') || part.starts_with('/'));
   });
+}
+
+// "cn=ann", as LDAP writes it. A mapping rule or an identity provider can give such a name.
+bool is_lower_case_subject(std::string_view name) {
+  return std::ranges::any_of(subject_parts(name), [](const std::string& part) {
+    const std::string type = part.substr(0, part.find('='));
+    return part.contains('=') && !is_subject_type(type) && is_subject_type(base::upper(type));
+  });
+}
+
+// "User:CN=ann" without its region, and "User:CN=ann=us,CN=bob=us", parse as one binding each.
+std::optional<Mismatch> binding_mismatch(const RegionBinding& binding) {
+  const std::string_view name = parse_principal(binding.principal).value_or(PrincipalParts()).name;
+  if (is_subject_type(name)) {
+    return Mismatch{.why = "it lacks its region; write User:CN=NAME=REGION", .certain = false};
+  }
+  std::vector<std::string> parts = subject_parts(name);
+  parts.pop_back();
+  if (std::ranges::any_of(parts, [](auto& part) { return std::ranges::count(part, '=') > 1; })) {
+    return Mismatch{.why = "several bindings are read as one; separate them with semicolons",
+                    .certain = false};
+  }
+  return std::nullopt;
 }
 
 // Realms are in capitals by custom, and the domains of mail addresses are not.
@@ -78,8 +102,13 @@ std::optional<Mismatch> name_mismatch(std::string_view name) {
   const auto doubt = [](const char* why) { return Mismatch{.why = why, .certain = false}; };
   if (base::trim(name) != name)
     return doubt("the blanks around the name are part of it; remove them");
+  if (const auto code = invisible_character(name)) {
+    return Mismatch{.why = "the name has the invisible character " + *code + "; type it again",
+                    .certain = false};
+  }
   if (name.ends_with('*')) return doubt("this star is part of the name, and is no wildcard");
-  if (name.ends_with('"') || name.ends_with('\'')) {
+  if (name.ends_with('"') || name.ends_with('\'') || name.ends_with("\u201d") ||
+      name.ends_with("\u2019")) {
     return doubt("the quotes are part of the name; remove them");
   }
   if (is_list_of_names(name)) {
@@ -99,16 +128,19 @@ std::optional<Mismatch> user_name_mismatch(std::string_view name) {
         "several principals are read as one; a setting separates them with semicolons, and an ACL "
         "or a quota has only one"};
   }
-  if (is_misspelt_subject(name)) {
-    return Mismatch{
-        .why = "it is read as one name, and that of a certificate is written as CN=ann,O=bank",
-        .certain = false};
+  constexpr const char* kSubjectForm =
+      "it is read as one name, and that of a certificate is written as CN=ann,O=bank";
+  if (is_misspelt_subject(name)) return Mismatch{.why = kSubjectForm, .certain = false};
+  if (auto mismatch = name_mismatch(name)) return mismatch;
+  if (is_lower_case_subject(name)) {
+    return Mismatch{.why = kSubjectForm, .certain = false, .plausible = true};
   }
   if (ends_with_realm(name)) {
     return Mismatch{.why = "a Kerberos login has a short name without its realm; write that name",
-                    .certain = false};
+                    .certain = false,
+                    .plausible = true};
   }
-  return name_mismatch(name);
+  return std::nullopt;
 }
 
 std::optional<Mismatch> principal_mismatch(std::string_view principal) {
@@ -119,13 +151,18 @@ std::optional<Mismatch> principal_mismatch(std::string_view principal) {
 
 std::vector<Mismatch> setting_mismatches(std::string_view key, std::string_view value) {
   const bool binds = key == kRegionBindingsKey;
-  if (!binds && key != "super.users" && !key.ends_with(".moldau.edge.principals")) return {};
+  if (!binds && key != "super.users" && key != "moldau.syslog.principal" &&
+      !key.ends_with(".moldau.edge.principals")) {
+    return {};
+  }
   std::vector<Mismatch> all;
   std::map<std::string, std::string> regions;
-  for (const std::string& entry : parse_super_users(value)) {
+  for (const std::string& entry : parse_super_users(base::trim(value))) {
     const auto binding = binds ? parse_region_binding(entry) : std::nullopt;
     auto found = principal_mismatch(binding ? binding->principal : std::string_view(entry));
     if (binding) {
+      if (!found || found->plausible)
+        found = binding_mismatch(*binding).or_else([&] { return found; });
       const std::string& first = regions.emplace(binding->principal, binding->region).first->second;
       if (first != binding->region) {
         found = Mismatch{"an earlier entry binds that principal to " + first + "; keep only one"};

@@ -23,9 +23,10 @@ struct PrincipalParts {
 
 // Explains why a rule, such as an ACL, does not match what its author meant.
 struct Mismatch {
-  std::string why;      // a clause with the reason, and what to write instead
-  bool certain = true;  // false if a client or a resource could have such a name
-  std::string rule{};   // such as "the ACL ..."; empty if only a part of a rule was checked
+  std::string why;         // a clause with the reason, and what to write instead
+  bool certain = true;     // false if a client or a resource could have such a name
+  bool plausible = false;  // such names are in use, so the rule is warned of and not refused
+  std::string rule{};      // such as "the ACL ..."; empty if only a part of a rule was checked
 
   [[nodiscard]] std::string verdict() const {
     return rule + (certain ? " matches nothing" : " probably matches nothing");

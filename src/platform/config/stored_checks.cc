@@ -8,10 +8,12 @@
 #include <utility>
 #include <vector>
 
+#include "base/result.h"
 #include "base/text.h"
 #include "config/broker_config.h"
 #include "config/internal/java_pattern.h"
 #include "config/internal/known_values.h"
+#include "config/mistakes.h"
 #include "config/properties.h"
 #include "config/residency.h"
 #include "config/table.h"
@@ -187,8 +189,8 @@ std::expected<void, std::string> check_dynamic_broker(const Values& values, bool
   for (const auto& [name, text] : values) {
     const Key* key = find_broker_key(name);
     // An unknown name may belong to a plugin of another broker: stored, as Kafka does.
-    if (key == nullptr) continue;
-    if (auto value = parse_value(*key, text); !value) return std::unexpected(value.error());
+    if (key != nullptr) TRY(parse_value(*key, text));
+    if (auto mistake = setting_mistake(name, text)) return std::unexpected(std::move(*mistake));
     if (name == kRegionBindingsKey) {
       if (auto valid = check_region_bindings(text); !valid) return valid;
     }
