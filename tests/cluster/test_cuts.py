@@ -38,7 +38,8 @@ def test_two_takers_get_whole_transactions_under_load(folder):
                     cuts = set().union(*pool.map(take_many, cluster))
             finally:
                 load.kill()
-        read = cluster.run("consume", "t", "--from", "beginning", "--exit", "--json").stdout
+        read = cluster.run("consume", "t", "--from", "beginning", "--exit", "--json",
+                           "--isolation", "read_uncommitted").stdout
         offsets = [[], [], [], []]
         for record in map(json.loads, read.splitlines()):
             offsets[record["partition"]].append(record["offset"])

@@ -39,7 +39,8 @@ def expect_erased(cluster, topic, name, *words):
 
 
 def table(cluster, topic):
-    read = cluster.run("consume", topic, "--from", "beginning", "--exit", "--json").stdout
+    read = cluster.run("consume", topic, "--from", "beginning", "--exit", "--json",
+                       "--isolation", "read_uncommitted").stdout
     records = map(json.loads, read.splitlines())
     return {each.get("key"): each.get("value", "binary") for each in records}
 

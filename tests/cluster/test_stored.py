@@ -53,7 +53,7 @@ def expect_it_opens(folder, commit, has_schemas=False, further_checks=()):
         unread = values(cluster, "orders", "--group", "billing")
         expect(unread == lines(50, 60).split(), f"billing read {unread}")
 
-        holds("payments", "aborted committed open")
+        holds("payments", "aborted committed open", "--isolation", "read_uncommitted")
         cluster.run("produce", "payments", "--transactional-id", "payer", text="new\n")
         holds("payments", "committed new", "--isolation", "read_committed")
 

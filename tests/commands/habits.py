@@ -13,12 +13,12 @@ NOON = 1_769_860_800_000  # 2026-01-31T12:00:00Z
 BOM = b"\xef\xbb\xbf"
 
 
-def sent(client, topic, content, *options):
+def sent(client, topic, content, *options, status=0):
     """The keys and values that a file becomes, and the warnings."""
     file = client.folder / "input"
     file.write_bytes(content)
     client.run("topic", "create", topic, "-p", "1")
-    done = client.run("produce", topic, str(file), "--quiet", *options)
+    done = client.run("produce", topic, str(file), "--quiet", *options, status=status)
     records = client.lines("consume", topic, *ALL)
     return [(record["key"], record["value"]) for record in records], done.stderr
 
@@ -57,10 +57,14 @@ def key_separators(client):
     expect(got == [("k", "v"), (None, "none"), (None, "none")], f"{got}")
     expect(warnings.count(b"\n") == 1 and b"line 2 has no key separator" in warnings, f"{warnings}")
     expect(sent(client, "backslash", b"k\\v\n", "-K", "\\")[0] == [("k", "v")], "a backslash")
-    got, warnings = sent(client, "quoted", b'"Ann","5,1"\n"Smith, Ann",5\n"a,b",6\n', "-K", ",")
-    expect(got[:2] == [('"Ann"', '"5,1"'), ('"Smith', ' Ann",5')], f"{got}")
-    expect(warnings.count(b"\n") == 2 and b"line 1: the input looks like CSV" in warnings
-           and b"line 2: the line is split" in warnings, f"{warnings}")
+    table = b'"Ann","5,1"\n"Smith, Ann",5\n"a,b",6\n'
+    got, said = sent(client, "quoted", table, "-K", ",", status=1)
+    expect(got == [('"Ann"', '"5,1"')] and b"line 1: the input looks like CSV" in said
+           and b"line 2: -K would split the line inside quotes" in said, f"{got} {said}")
+    got, _ = sent(client, "quoted-raw", table, "-K", ",", "--raw")
+    expect(got[1] == ('"Smith', ' Ann",5'), f"{got}")
+    got = sent(client, "inches", b'5" disk:{"a":1}\n', "-K", ":")
+    expect(got == ([('5" disk', '{"a":1}')], b""), f"{got}")
     got = sent(client, "commas", b'a,1\nb,2\nc,{"d":3,"e":4}\n', "-K", ",")
     expect(got == ([("a", "1"), ("b", "2"), ("c", '{"d":3,"e":4}')], b""), f"{got}")
 
@@ -71,10 +75,9 @@ def json_lines_as_people_write_them(client):
     expect(got == [(None, "a"), ("1", '{"id": 1.10}')], f"{got}")
     got = sent(client, "deleted", b'{"key":"a","value":null}\n', "-J")
     expect(got == ([("a", None)], b""), f"{got}")
-    got, warnings = sent(client, "valueless", b'{"value":"a"}\n{"key":"b"}\n{"key":"c"}\n', "-J")
-    expect(got == [(None, "a"), ("b", None), ("c", None)], f"{got}")
-    expect(warnings.count(b"\n") == 1 and b'line 2: the line has no "value"' in warnings
-           and b"tombstone" in warnings, f"{warnings}")
+    content = b'{"value":"a"}\n{"key":"b"}\n{"value":"c"}\n'
+    got, said = sent(client, "valueless", content, "-J", status=1)
+    expect(got == [(None, "a")] and b'line 2: the line has no "value"' in said, f"{got} {said}")
 
 
 def csv_as_spreadsheets_save_it(client):
@@ -134,9 +137,11 @@ def times_as_people_write_them(client):
             done = client.run(*command, place, status=2)
             expect(why in done.stderr.decode(), f"{command} {place}: {done.stderr}")
     client.run("produce", "dated", "-T", "31-01-26", text=b"x\n", status=2)
-    seconds = client.run("consume", "dated", "--from", f"@{NOON // 1000}", "--exit")
-    expect(f"write @{NOON}".encode() in seconds.stderr, f"{seconds}")
-    expect(seconds.stdout == b"before\nnoon\n", f"something was deleted or added: {seconds}")
+    for command in (("consume", "dated", "--exit", "--from"), ("produce", "dated", "-T"),
+                    ("topic", "fork", "dated", "undated", "--at")):
+        seconds = client.run(*command, f"@{NOON // 1000}", text=b"x\n", status=2)
+        expect(f"write {NOON}".encode() in seconds.stderr, f"{seconds}")
+    expect(client.output("consume", "dated", *ALL) == b"before\nnoon\n", "the records changed")
     client.run("topic", "trim", "dated", "--before", "99999999")  # no time: the end
 
 

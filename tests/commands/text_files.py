@@ -1,5 +1,6 @@
 """Checks that a file which is no text is refused, and that a second run stores no record twice."""
 
+import gzip
 import json
 import os
 
@@ -44,6 +45,9 @@ def a_file_is_refused_before_its_first_record(client):
             (["--csv"], wide[:-1], (b"UTF-16, but line 30002 has",)),
             ([], table.encode("utf-32"), (b"-f UTF-32", b"--raw")),
             ([], wide + b"\0\xdca\0", (b"UTF-16, but line 30003 has", b"--raw")),
+            ([], gzip.compress(b"a\n", mtime=0), (b"compressed with gzip",)),
+            (["--csv"], gzip.compress(b"a\n", mtime=0), (b"compressed with gzip",)),
+            (["-J", "--raw"], b'{"value":"a"}\n{"value":"\x80"}\n', (b"line 2;", TO_UTF8)),
             (["-J"], '{"value":"a"}\n{"value":"€"}\n'.encode("cp1252"), (b"line 2;", TO_UTF8))):
         bad = saved(client, "bad", content)
         before = [] if "-J" in options else [good]

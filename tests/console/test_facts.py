@@ -60,6 +60,9 @@ def test_produce_goes_by_the_schemas(folder):
         produce("foreign", key="\0\0\0\3\t\2a", value="v")
         produce("foreign", "encoded otherwise", key="a", value=None)
         api.call("POST", "/v1/topics/foreign/produce", {"value": "1", "encode_value": True}, 400)
+        register("foreign-value", "avro", '{"type":"long","logicalType":"timestamp-millis"}')
+        api.call("POST", "/v1/topics/foreign/produce", {"value": "1769860800"}, 400)
+        produce("foreign", value="1769860800000")
 
         def doubt(test):
             return api.get("/v1/topics/proto/records", field=test)["schema_warning"]

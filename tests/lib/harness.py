@@ -61,6 +61,11 @@ def output_of(*command, text="", **options):
     return done.stdout
 
 
+def with_aborted(options):
+    """For a `consume` that checks all that a log holds, unless the options name an isolation."""
+    return options if "--isolation" in options else (*options, "--isolation", "read_uncommitted")
+
+
 def kafka_tool(name):
     """The path of kafka-NAME.sh."""
     home = subprocess.run([ROOT / "tests/kafka/home.sh"], check=True, stdout=subprocess.PIPE,

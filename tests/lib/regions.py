@@ -5,7 +5,9 @@ import json
 import time
 
 from tests.lib import segments
-from tests.lib.harness import PATIENT_QUERY_SECONDS, WAIT_SECONDS_MAX, Cluster, CommandError, expect
+from tests.lib.harness import (
+    PATIENT_QUERY_SECONDS, WAIT_SECONDS_MAX, Cluster, CommandError, expect, with_aborted,
+)
 
 # Before the checksum's range stands the leader epoch, which each cluster sets by itself.
 EPOCH_AT = slice(12, 16)
@@ -68,7 +70,8 @@ class Region(Cluster):
                  text="".join(f"{line}\n" for line in lines))
 
     def records(self, topic, *options):
-        read = self.run("consume", topic, "--from", "beginning", "--exit", "--json", *options)
+        read = self.run("consume", topic, "--from", "beginning", "--exit", "--json",
+                        *with_aborted(options))
         return sorted(map(json.loads, read.stdout.splitlines()),
                       key=lambda each: (each["partition"], each["offset"]))
 

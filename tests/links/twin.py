@@ -67,7 +67,8 @@ class Site(Guarded):
 
     def contents(self, topics, starts):
         """All that a failover brings along too, once the link has copied it."""
-        read = self.run("consume", *topics, "--from", "beginning", "--exit", "--json").stdout
+        read = self.run("consume", *topics, "--from", "beginning", "--exit", "--json",
+                        "--isolation", "read_uncommitted").stdout
         return (self.access() | self.groups(starts)
                 | {("end of", *key): end for key, (_, end) in self.ranges(topics).items()}
                 | {("record", each["topic"], each["partition"], each["offset"]): each["value"]

@@ -107,7 +107,8 @@ class Operator(contextlib.ExitStack):
         site, topic = self.diverged.pop()
         for name in site.diverged(topic):
             if topic in self.partitions:
-                saved = site.run("consume", name, "--from", "beginning", "--exit", "--json").stdout
+                saved = site.run("consume", name, "--from", "beginning", "--exit", "--json",
+                                 "--isolation", "read_uncommitted").stdout
                 self.command("produce", topic, "--json-lines", "--repartition", text=saved)
             self.twins.run(site, "topic", "delete", name)
 

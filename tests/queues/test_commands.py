@@ -71,7 +71,8 @@ def test_group_commands_metrics_and_console(folder):
         expect("3 records were deleted before the group read them" in found, found)
 
         command = [MOLDAU, "consume", "jobs", "--share-group", "workers", "-b", cluster.bootstrap]
-        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as member:
+        taken = folder / "taken"
+        with taken.open("w") as file, subprocess.Popen(command, stdout=file) as member:
             try:
                 wait_until_finished(cluster, "workers")
                 text = cluster.run("group", "describe", "workers").stdout
@@ -81,7 +82,7 @@ def test_group_commands_metrics_and_console(folder):
                     expect("has members" in cluster.run(*refused, status=1).stderr, refused)
             finally:
                 member.terminate()
-            expect(member.stdout.read().split() == NUMBERS[10:] and member.wait() == 0, "SIGTERM")
+            expect(member.wait() == 0 and taken.read_text().split() == NUMBERS[10:], "SIGTERM")
         cluster.run(*reset, "--shift", -3)
         expect(take(cluster, "--exit").stdout.split() == NUMBERS[17:], "after the reset")
         cluster.run("group", "delete", "workers", "--topic", "jobs:0", status=1)

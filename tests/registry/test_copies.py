@@ -135,16 +135,17 @@ def test_a_copy_that_will_differ_is_warned_of(folder):
         cluster.create_topic("old", 1, "--config", "retention.ms=-1")
         records = [{"key": "k", "value": "v", "timestamp": 1000, "offset": 0}] * 2
         expect_equal(write(cluster, "old", records, "-q", "--transactional-id", "t"), "")
-        expect_in("aborted records", consume(cluster, "old", "--json").stderr)
+        expect_equal(consume(cluster, "old", "--json").stderr, "")
+        cluster.create_topic("brief", 1, "--config", "retention.ms=60000")
+        expect_in("older than retention.ms=60000", write(cluster, "brief", records, status=2))
+        expect_equal(saved(cluster, "brief"), [])
         for topic, setting, words in (
-                ("brief", "retention.ms=60000", "older than retention.ms=60000"),
                 ("small", "retention.bytes=3", "retention.bytes=3"),
                 ("keyed", "cleanup.policy=compact", "is compacted"),
                 ("stamped", "message.timestamp.type=LogAppendTime", "replaces")):
             cluster.create_topic(topic, 1, "--config", setting)
             expect_equal(write(cluster, topic, records, "-q").count(words), 1)
         register(cluster[1], "brief-value", avro("Bet"))
-        for said in (write(cluster, "brief", records),
-                     into(cluster, "brief", "SELECT value FROM old")):
-            expect_in("subject brief-value", said)
-            expect_in("older than retention.ms", said)
+        expect_in("subject brief-value", write(cluster, "brief", [{"value": "v"}]))
+        said = into(cluster, "brief", "SELECT value FROM old", status=None)
+        expect_in("older than retention.ms", said)

@@ -62,18 +62,19 @@ def test_only_the_commands_refuse_a_change_of_scale(folder):
         expect_in("decimal(9, 4) cannot read", registered["warning"])
 
 
-def test_a_time_in_another_unit_is_written_with_one_warning(folder):
+def test_a_time_in_another_unit_is_refused(folder):
     types = {"day": {"type": "int", "logicalType": "date"},
              "at": {"type": "long", "logicalType": "timestamp-millis"}}
     with registry_cluster(folder) as cluster:
         register(cluster[1], "t-value", {"type": "record", "name": "R", "fields": [
             {"name": name, "type": one} for name, one in types.items()]})
         produce = "produce", "t", "--schema", "t-value"
-        said = cluster.run(*produce, text='{"day":20260131,"at":1769860800}\n' * 3).stderr
-        expect_equal([said.count(f"{name}: The type counts") for name in types], [1, 1])
+        for name, line in (("day", '{"day":20260131,"at":0}'), ("at", '{"day":0,"at":1769860800}')):
+            expect_in(f"{name}: The type counts", cluster.run(*produce, text=line, status=2).stderr)
+        cluster.run(*produce, text='{"day":20484,"at":"1970-01-21T11:37:40Z"}')
         said = cluster.run(*produce, text='{"day":20484,"at":1769860800000}').stderr
         expect_equal(said.count("warning"), 0)
-        expect_equal(consume(cluster, "t", "--decode").stdout.count("\n"), 4)
+        expect_equal(consume(cluster, "t", "--decode").stdout.count("\n"), 2)
 
 
 def test_unknown_options_and_settings_are_ignored_with_a_warning(folder):

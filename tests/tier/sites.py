@@ -5,7 +5,7 @@ import contextlib
 import json
 import re
 
-from tests.lib.harness import PATIENT_QUERY_SECONDS, WAIT_SECONDS_MAX, Cluster, expect
+from tests.lib.harness import PATIENT_QUERY_SECONDS, WAIT_SECONDS_MAX, Cluster, expect, with_aborted
 
 ACLS = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super.users": "User:ANONYMOUS"}
@@ -48,7 +48,7 @@ class Site(Cluster):
 
     def read(self, topic, *options):
         return self.run("consume", topic, "--from", "beginning", "--exit",
-                        *options).stdout.splitlines()
+                        *with_aborted(options)).stdout.splitlines()
 
     def tier(self, *arguments, status=0):
         # SeaweedFS lets racing writes wait for seconds, so a broker may have to probe it again.

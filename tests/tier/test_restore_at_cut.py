@@ -70,7 +70,8 @@ def test_a_restore_ends_at_a_cut_and_sets_the_rest_aside(folder):
         expect(found(result, "transaction", "group plain"), result)
         command = found(result, "transaction", "topic credits")[0].split("`")[1].split()
         new.run(*command[1:])
-        aside = new.read(command[-1], "--json")
+        aside = new.run("consume", command[-1], "--from", "beginning", "--exit",
+                        "--json").stdout.splitlines()
         new.write("credits", aside, "--json-lines")
         expect(sorted(visible(new, "credits")) == [
             "early", "first", "plain before", "plain behind", "second"], aside)
