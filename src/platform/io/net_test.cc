@@ -107,16 +107,27 @@ TEST(Net, SendsAndReceivesOverIpv6) { run(1, echo_v6); }
 
 rt::Task<> echo_any(Runtime& runtime) {
   rt::Loop& loop = runtime.loop(0);
-  auto listener = co_await loop.net().listen({.host = "", .port = 0});
-  CO_ASSERT(listener.has_value());
-  rt::Scope scope(loop);
-  scope.spawn(serve_echo(**listener, scope));
-  const std::uint16_t port = (*listener)->local().port;
-  co_await echo_round(loop, {.host = "127.0.0.1", .port = port}, 10);
-  co_await echo_round(loop, {.host = "::1", .port = port}, 10);
-  co_await scope.stop_and_join();
+  for (const char* all : {"", "0.0.0.0", "::"}) {
+    auto listener = co_await loop.net().listen({.host = all, .port = 0});
+    CO_ASSERT(listener.has_value());
+    const std::uint16_t port = (*listener)->local().port;
+    // ACLs, connection limits and the audit trail take the peer's address from here.
+    for (const char* host : {"127.0.0.1", "::1"}) {
+      const auto client =
+          co_await loop.net().connect({.host = host, .port = port}, kConnectMax, {});
+      CO_ASSERT(client.has_value());
+      const auto served = co_await (*listener)->accept({});
+      CO_ASSERT(served.has_value());
+      EXPECT_EQ((*served)->peer().host, host);
+    }
+    rt::Scope scope(loop);
+    scope.spawn(serve_echo(**listener, scope));
+    co_await echo_round(loop, {.host = "127.0.0.1", .port = port}, 10);
+    co_await echo_round(loop, {.host = "::1", .port = port}, 10);
+    co_await scope.stop_and_join();
+  }
 }
-TEST(Net, AnEmptyHostListensOnBothFamilies) { run(1, echo_any); }
+TEST(Net, EachNameOfAllAddressesListensOnBothFamilies) { run(1, echo_any); }
 
 rt::Task<> use_names(Runtime& runtime) {
   rt::Loop& loop = runtime.loop(0);

@@ -190,8 +190,8 @@ class Net {
  public:
   virtual ~Net() = default;
 
-  // An empty host or "::" listens on all addresses. Several loops may listen on one endpoint (the
-  // runtime spreads connections over them).
+  // An empty host, "0.0.0.0" or "::" listens on all addresses of IPv4 and IPv6, as on the JVM.
+  // Several loops may listen on one endpoint (the runtime spreads connections over them).
   [[nodiscard]] virtual Task<IoResult<std::unique_ptr<Listener>>> listen(Endpoint endpoint) = 0;
   // A UDP port, for one loop. Only the real runtime has those.
   [[nodiscard]] virtual Task<IoResult<std::unique_ptr<DatagramSocket>>> bind(Endpoint endpoint);

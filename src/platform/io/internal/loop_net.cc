@@ -154,6 +154,10 @@ class Writable final : private Watch {
 
 rt::IoError stopped() { return {.code = rt::IoErrorCode::kStopped}; }
 
+bool means_all_addresses(std::string_view host) {
+  return host.empty() || host == "0.0.0.0" || host == "::";
+}
+
 }  // namespace
 
 LoopNet::LoopNet(EventLoop& loop)
@@ -203,7 +207,7 @@ rt::Task<rt::IoResult<Address>> LoopNet::listening_address(rt::Endpoint endpoint
 
 rt::Task<rt::IoResult<std::unique_ptr<rt::Listener>>> LoopNet::listen(rt::Endpoint endpoint) {
   ASSERT(loop_->is_current());
-  const bool any = endpoint.host.empty() || endpoint.host == "::";
+  const bool any = means_all_addresses(endpoint.host);
   const Address address =
       any ? any_address(endpoint.port, true) : CO_TRY(co_await listening_address(endpoint));
   AcceptorTable& table = loop_->shared().acceptors;
@@ -217,7 +221,7 @@ rt::Task<rt::IoResult<std::unique_ptr<rt::Listener>>> LoopNet::listen(rt::Endpoi
 }
 
 rt::Task<rt::IoResult<std::unique_ptr<rt::DatagramSocket>>> LoopNet::bind(rt::Endpoint endpoint) {
-  if (!endpoint.host.empty() && endpoint.host != "::") {
+  if (!means_all_addresses(endpoint.host)) {
     const Address address = CO_TRY(co_await listening_address(std::move(endpoint)));
     co_return bind_udp(*loop_, address);
   }
