@@ -112,6 +112,7 @@ struct NodeSnapshot {
   std::string cluster_id;
   std::string address;                 // of a broker: the first that it has registered
   std::optional<std::size_t> brokers;  // that are not fenced; unknown until the node serves
+  std::optional<std::size_t> nodes;    // registered brokers and voters; likewise
   std::string_view lifecycle;
   base::BrokerEpoch broker_epoch{-1};
   base::BrokerId quorum_leader{-1};
@@ -202,7 +203,7 @@ struct GroupLag {
 
 struct GroupLags {
   std::vector<GroupLag> lags;
-  std::size_t left_out = 0;                      // beyond kGroupLagsMax
+  std::size_t left_out = 0;                      // beyond kGroupLagsMax: the least behind
   std::map<base::GroupId, std::size_t> members;  // of kGroupLagsMax groups at most
 };
 
@@ -233,8 +234,10 @@ class Admin {
   // Syslog lies above the node, which reports its limit with its own. Null ends that.
   virtual void set_syslog_limit(const std::function<base::LimitUse()>& /*use*/) {}
   // Logs the caller in and asks the ACLs: each route but the health checks begins with this.
-  [[nodiscard]] virtual rt::Task<HttpAdmission> admit(HttpCaller caller, HttpRoute route,
+  [[nodiscard]] virtual rt::Task<HttpAdmission> admit(HttpCaller caller,
                                                       std::vector<HttpRight> rights) = 0;
+  // In place of admit(), for /metrics and /readyz.
+  [[nodiscard]] virtual rt::Task<MetricsAdmission> admit_to_metrics(HttpCaller caller) = 0;
   // A login by a certificate, for the audit trail; `failure` is empty when it has succeeded. Called
   // on the connection's loop, which may be any.
   virtual void audit_tls_login(rt::Loop& loop, std::string_view listener, const LocalClient& who,

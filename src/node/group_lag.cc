@@ -4,7 +4,10 @@
 #include <cstddef>
 #include <iterator>
 #include <optional>
+#include <set>
+#include <tuple>
 
+#include "apis/append.h"
 #include "apis/share/share_offsets.h"
 #include "config/share_settings.h"
 #include "coordinator/group_host.h"
@@ -20,17 +23,19 @@ namespace {
 
 // Partitions that are looked at before others have their turn on the loop: some 100 us.
 constexpr std::size_t kLagsInTurnMax = 500;
+// A reading begins no further range after this time, so that a scrape ends within Prometheus' 10 s.
+constexpr base::Duration kReadingTimeMax = std::chrono::seconds(2);
+// Positions whose oldest unread record is remembered: some 20 MB. Others cost a look at the log.
+constexpr std::size_t kKnownPositionsMax = 100'000;
 
 // A share group's offset is its start offset, and it may have finished records behind that.
 struct GroupPlace : coord::ListedOffset {
+  std::size_t coordinator = GroupRange::kEnd;
   std::int64_t finished = 0;
   std::optional<base::Milliseconds64> delay{};
 };
 
-struct ListedOffsets {
-  std::vector<GroupPlace> offsets;
-  std::size_t left_out = 0;
-};
+using GroupPlaces = std::vector<GroupPlace>;
 
 // Numbers the coordinators of all loops without a repeat. A number changes only when partitions of
 // the offsets topic come or go.
@@ -54,34 +59,51 @@ rt::Task<OffsetCounts> count_offsets_here(Shard* shard) {
   co_return counts;
 }
 
+rt::Task<OffsetCounts> count_offsets(Broker* broker) {
+  rt::CallAll<OffsetCounts> calls(broker->loop0());
+  for (std::size_t i = 0; i < broker->shard_count(); ++i) {
+    calls.add(broker->shard(i).loop(), count_offsets_here(&broker->shard(i)));
+  }
+  OffsetCounts counts;
+  for (OffsetCounts& of_loop : co_await calls) counts.merge(of_loop);
+  co_return counts;
+}
+
+// From the coordinator `first` on, as many as it takes to have so many offsets.
+GroupRange range_from(const OffsetCounts& counts, std::size_t first, std::size_t offsets) {
+  auto next = counts.lower_bound(first);
+  for (std::uint64_t taken = 0; next != counts.end() && taken < offsets; ++next) {
+    taken += next->second;
+  }
+  return {.first = first, .last = next == counts.end() ? GroupRange::kEnd : next->first - 1};
+}
+
 std::optional<base::Milliseconds64> delay_of(const metadata::Image& image,
                                              const base::GroupId& group) {
   const auto& own = image.configs(metadata::ResourceType::kGroup, group.view());
   return own.empty() ? std::nullopt : config::resolve_share_group({}, own).delay;
 }
 
-rt::Task<ListedOffsets> list_here(Shard& shard, GroupRange range, std::size_t count_max) {
-  ListedOffsets listed;
+rt::Task<GroupPlaces> list_here(Shard& shard, GroupRange range) {
+  GroupPlaces listed;
   for_each_numbered(shard, [&](std::size_t number, const GroupDriver& driver) {
     if (number < range.first || number > range.last) return;
-    const std::uint64_t count = driver.offset_count();
-    const std::size_t room = count_max - listed.offsets.size();
-    auto offsets = driver.list_offsets(room);
-    if (offsets.size() == room) listed.left_out += count - std::min<std::uint64_t>(count, room);
-    for (coord::ListedOffset& one : offsets) listed.offsets.push_back({std::move(one)});
+    for (coord::ListedOffset& one : driver.list_offsets(SIZE_MAX)) {
+      listed.push_back({std::move(one), number});
+    }
   });
   if (range.last != GroupRange::kEnd) co_return listed;
-  const auto starts = co_await share_group_starts(&shard, count_max - listed.offsets.size());
+  const auto starts = co_await share_group_starts(&shard, SIZE_MAX);
   for (const ShareGroupStart& start : starts) {
     const metadata::Topic* topic = shard.image()->topic(start.key.topic);
     if (topic == nullptr) continue;
-    listed.offsets.push_back(
-        {{.group = start.key.group,
-          .partition = {.topic = topic->name, .partition = start.key.partition},
-          .topic_id = topic->id,
-          .offset = start.start_offset},
-         std::max(start.delivery_complete_count, 0),
-         delay_of(*shard.image(), start.key.group)});
+    listed.push_back({{.group = start.key.group,
+                       .partition = {.topic = topic->name, .partition = start.key.partition},
+                       .topic_id = topic->id,
+                       .offset = start.start_offset},
+                      GroupRange::kEnd,
+                      std::max(start.delivery_complete_count, 0),
+                      delay_of(*shard.image(), start.key.group)});
   }
   co_return listed;
 }
@@ -149,43 +171,117 @@ std::optional<base::Duration> age_of(const LagPosition& standing, const GroupPla
   return std::max(base::Milliseconds64(now - *standing.time), delay) - delay;
 }
 
-// All offsets of a group are on one loop, so each loop may bring as many as there may be.
-rt::Task<ListedOffsets> list_all(Broker& broker, GroupRange range, std::size_t offsets_max) {
-  rt::CallAll<ListedOffsets> calls(broker.loop0());
+GroupLag lag_of(const LagPosition& standing, const GroupPlace& place, base::Timestamp now) {
+  const std::int64_t records = records_of(standing, place.finished);
+  return {.group = place.group,
+          .partition = place.partition,
+          .committed = standing.committed,
+          .records = records,
+          .age = records == 0 ? base::Duration(0) : age_of(standing, place, now),
+          .start = standing.start,
+          .end = standing.end,
+          .finished = place.finished,
+          .delay = place.delay};
+}
+
+rt::Task<GroupPlaces> list_all(Broker& broker, GroupRange range) {
+  rt::CallAll<GroupPlaces> calls(broker.loop0());
   for (std::size_t i = 0; i < broker.shard_count(); ++i) {
-    calls.add(broker.shard(i).loop(), list_here(broker.shard(i), range, offsets_max));
+    calls.add(broker.shard(i).loop(), list_here(broker.shard(i), range));
   }
-  ListedOffsets all;
-  for (ListedOffsets& listed : co_await calls) {
-    all.left_out += listed.left_out;
-    const std::size_t taken = std::min(listed.offsets.size(), offsets_max - all.offsets.size());
-    all.left_out += listed.offsets.size() - taken;
-    std::move(listed.offsets.begin(), listed.offsets.begin() + static_cast<std::ptrdiff_t>(taken),
-              std::back_inserter(all.offsets));
-  }
+  GroupPlaces all;
+  for (GroupPlaces& listed : co_await calls) append(all, std::move(listed));
   co_return all;
+}
+
+// An alert reads the worst lag of a group, then that of each of its topics. A position that
+// retention has passed counts as much, since a danger is found by it.
+void keep_worst(std::vector<CoordinatedLag>& lags, std::size_t count_max) {
+  if (lags.size() <= count_max) return;
+  // Names break ties, so that the same series stay from one scrape to the next.
+  std::ranges::sort(lags, {}, [](const CoordinatedLag& one) {
+    return std::tuple(-one.lag.age.value_or(base::Duration(0)), -one.lag.records,
+                      one.lag.group.view(), one.lag.partition.topic.view(),
+                      one.lag.partition.partition);
+  });
+  std::set<std::string_view> groups;
+  std::set<std::pair<std::string_view, std::string_view>> topics;
+  std::vector<std::pair<int, std::size_t>> ranked;
+  for (std::size_t i = 0; i < lags.size(); ++i) {
+    const GroupLag& lag = lags[i].lag;
+    const bool of_group = groups.insert(lag.group.view()).second;
+    const bool of_topic = topics.emplace(lag.group.view(), lag.partition.topic.view()).second;
+    const bool passed = lag.committed < lag.start;
+    ranked.emplace_back(of_group ? 0 : (of_topic || passed ? 1 : 2), i);
+  }
+  std::ranges::sort(ranked);
+  ranked.resize(count_max);
+  std::vector<CoordinatedLag> kept;
+  kept.reserve(count_max);
+  for (const auto& [rank, index] : ranked) kept.push_back(std::move(lags[index]));
+  lags = std::move(kept);
+}
+
+GroupLags without_coordinators(std::vector<CoordinatedLag> lags) {
+  GroupLags plain;
+  for (CoordinatedLag& one : lags) plain.lags.push_back(std::move(one.lag));
+  return plain;
 }
 
 }  // namespace
 
-rt::Task<GroupLags> GroupLagReader::read() { co_return co_await read_range({}, nullptr); }
+rt::Task<GroupLags> GroupLagReader::read() {
+  if (!broker_->serving()) co_return GroupLags{};
+  const base::Instant deadline = broker_->loop0().now() + kReadingTimeMax;
+  const OffsetCounts counts = co_await count_offsets(broker_);
+  std::size_t offsets = 0;
+  for (const auto& [coordinator, count] : counts) offsets += count;
+  // Scrapes may overlap, so each works on a copy.
+  std::vector<CoordinatedLag> worst = worst_;
+  std::size_t next = offsets > offsets_max_ ? resume_at_ : 0;
+  while (true) {
+    const GroupRange range = range_from(counts, next, offsets_max_);
+    std::erase_if(worst, [&](const CoordinatedLag& one) {
+      return one.coordinator >= range.first && one.coordinator <= range.last;
+    });
+    append(worst, co_await read_range(range, nullptr));
+    keep_worst(worst, offsets_max_);
+    next = range.last == GroupRange::kEnd ? 0 : range.last + 1;
+    if (next == 0 || broker_->loop0().now() >= deadline) break;
+  }
+  resume_at_ = next;
+  offsets += share_offsets_;
+  const bool is_capped = offsets > offsets_max_;
+  worst_ = is_capped ? worst : std::vector<CoordinatedLag>();
+  GroupLags result = without_coordinators(std::move(worst));
+  if (is_capped) result.left_out = offsets - result.lags.size();
+  co_return result;
+}
 
 rt::Task<GroupLags> GroupLagReader::read_next(std::size_t offsets, LeaderChannels* channels) {
   offsets_ahead_ -= std::min(offsets_ahead_, offsets);
   if (offsets_ahead_ >= offsets || !broker_->serving()) co_return GroupLags{};
-  rt::CallAll<OffsetCounts> calls(broker_->loop0());
-  for (std::size_t i = 0; i < broker_->shard_count(); ++i) {
-    calls.add(broker_->shard(i).loop(), count_offsets_here(&broker_->shard(i)));
+  const OffsetCounts counts = co_await count_offsets(broker_);
+  GroupRange range = range_from(counts, next_coordinator_, offsets);
+  range.unasked = true;
+  std::vector<CoordinatedLag> lags = co_await read_range(range, channels);
+  keep_worst(lags, offsets_max_);
+  co_return without_coordinators(std::move(lags));
+}
+
+// Of a group that is at the end there is nothing to remember.
+void GroupLagReader::remember(Key key, const LagPosition& standing) {
+  if (standing.from > standing.end) return;  // The log was cut.
+  const auto time = standing.oldest && standing.settled ? standing.time : std::nullopt;
+  if (!time && standing.from == standing.committed) {
+    known_.erase(key);
+  } else if (known_.size() < kKnownPositionsMax || known_.contains(key)) {
+    known_[std::move(key)] = {.topic_id = standing.id.topic_id,
+                              .committed = standing.committed,
+                              .offset = standing.from,
+                              .time = time,
+                              .pass = pass_};
   }
-  OffsetCounts counts;
-  for (OffsetCounts& of_loop : co_await calls) counts.merge(of_loop);
-  GroupRange range{.first = next_coordinator_, .unasked = true};
-  auto next = counts.lower_bound(range.first);
-  for (std::uint64_t taken = 0; next != counts.end() && taken < offsets; ++next) {
-    taken += next->second;
-  }
-  if (next != counts.end()) range.last = next->first - 1;
-  co_return co_await read_range(range, channels);
 }
 
 void GroupLagReader::end_range(GroupRange range, std::size_t offsets) {
@@ -196,15 +292,22 @@ void GroupLagReader::end_range(GroupRange range, std::size_t offsets) {
   ++pass_;
 }
 
-rt::Task<GroupLags> GroupLagReader::read_range(GroupRange range, LeaderChannels* channels) {
-  if (!broker_->serving()) co_return GroupLags{};
-  const ListedOffsets listed = co_await list_all(*broker_, range, offsets_max_);
+rt::Task<std::vector<CoordinatedLag>> GroupLagReader::read_range(GroupRange range,
+                                                                 LeaderChannels* channels) {
+  std::vector<CoordinatedLag> lags;
+  if (!broker_->serving()) co_return lags;
+  const GroupPlaces listed = co_await list_all(*broker_, range);
+  if (range.last == GroupRange::kEnd) {
+    share_offsets_ = static_cast<std::size_t>(
+        std::ranges::count(listed, GroupRange::kEnd, &GroupPlace::coordinator));
+  }
   // By the loop of the partition.
   std::vector<std::vector<LagPosition>> asked(broker_->shard_count());
   std::map<base::BrokerId, std::vector<LagPosition>> remote;
   const ImagePtr image = broker_->image();
-  for (std::size_t i = 0; i < listed.offsets.size(); ++i) {
-    const coord::ListedOffset& one = listed.offsets[i];
+  for (std::size_t i = 0, group = 0; i < listed.size(); ++i) {
+    const coord::ListedOffset& one = listed[i];
+    if (one.group != listed[group].group) group = i;
     const metadata::Topic* topic = image->topic(one.partition.topic.view());
     // The topic is gone, or another one has its name.
     if (topic == nullptr || (!one.topic_id.is_zero() && one.topic_id != topic->id)) continue;
@@ -212,6 +315,7 @@ rt::Task<GroupLags> GroupLagReader::read_range(GroupRange range, LeaderChannels*
     const metadata::Partition* registered = image->partition(id);
     if (registered == nullptr || !registered->has_leader()) continue;
     LagPosition standing{.number = i, .id = id, .committed = one.offset, .from = one.offset};
+    standing.group = group;
     standing.unasked = range.unasked;
     const auto known = known_.find({one.group, one.partition});
     if (known != known_.end() && known->second.topic_id == topic->id &&
@@ -230,33 +334,17 @@ rt::Task<GroupLags> GroupLagReader::read_range(GroupRange range, LeaderChannels*
   for (auto& [leader, standings] : remote) {
     looks.add(broker_->loop0(), look_at_leader(broker_, leader, std::move(standings), channels));
   }
-  GroupLags result{.lags = {}, .left_out = listed.left_out};
   const base::Timestamp now = broker_->loop0().wall_now();
   for (const std::vector<LagPosition>& standings : co_await looks) {
     for (const LagPosition& standing : standings) {
       if (standing.end == base::kNoOffset) continue;
-      const GroupPlace& one = listed.offsets[standing.number];
-      const std::int64_t records = records_of(standing, one.finished);
-      result.lags.push_back({.group = one.group,
-                             .partition = one.partition,
-                             .committed = standing.committed,
-                             .records = records,
-                             .age = records == 0 ? base::Duration(0) : age_of(standing, one, now),
-                             .start = standing.start,
-                             .end = standing.end,
-                             .finished = one.finished,
-                             .delay = one.delay});
-      if (standing.from > standing.end) continue;  // The log was cut.
-      known_[{one.group, one.partition}] = {
-          .topic_id = standing.id.topic_id,
-          .committed = standing.committed,
-          .offset = standing.from,
-          .time = standing.oldest && standing.settled ? standing.time : std::nullopt,
-          .pass = pass_};
+      const GroupPlace& one = listed[standing.number];
+      lags.push_back({.coordinator = one.coordinator, .lag = lag_of(standing, one, now)});
+      remember({one.group, one.partition}, standing);
     }
   }
-  end_range(range, listed.offsets.size());
-  co_return result;
+  end_range(range, listed.size());
+  co_return lags;
 }
 
 }  // namespace moldau::broker

@@ -3,7 +3,8 @@
 // for their ends and for the time of the first record that was not read. A group that is at the
 // end, or has not moved since the last time, costs no look into a log; one that keeps up is
 // answered from the tail cache; one that is far behind costs one read of batch headers. The leaders
-// of other partitions are asked (remote_lags.h). At most `offsets_max` offsets. Lives on loop 0.
+// of other partitions are asked (remote_lags.h). It looks at all offsets, and reports
+// `offsets_max` of them: first the worst of each group. Lives on loop 0.
 #pragma once
 
 #include <cstdint>
@@ -21,6 +22,7 @@
 namespace moldau::broker {
 
 class Broker;
+struct LagPosition;
 struct LeaderChannels;
 
 // The groups that a reading covers, by the numbers of their coordinators. Share groups have
@@ -32,11 +34,18 @@ struct GroupRange {
   bool unasked = false;  // as in LagPosition
 };
 
+struct CoordinatedLag {
+  std::size_t coordinator = 0;  // as in GroupRange
+  GroupLag lag;
+};
+
 class GroupLagReader {
  public:
   explicit GroupLagReader(Broker& broker, std::size_t offsets_max = kGroupLagsMax)
       : broker_(&broker), offsets_max_(offsets_max) {}
 
+  // With so many offsets that it takes seconds, it stops, and the next call continues there. The
+  // other groups keep the lags of the call before.
   rt::Task<GroupLags> read();
   // For samples that nobody has asked for. Each call reads the next groups in turn, and `offsets`
   // offsets on average. It wakes no partition of this node, and leaves out an age that only tiered
@@ -55,12 +64,16 @@ class GroupLagReader {
     std::uint64_t pass = 0;
   };
 
-  rt::Task<GroupLags> read_range(GroupRange range, LeaderChannels* channels);
+  rt::Task<std::vector<CoordinatedLag>> read_range(GroupRange range, LeaderChannels* channels);
+  void remember(Key key, const LagPosition& standing);
   void end_range(GroupRange range, std::size_t offsets);
 
   Broker* broker_;
   std::size_t offsets_max_;
-  std::map<Key, Oldest> known_;  // of this pass over all groups, and of the last one
+  std::map<Key, Oldest> known_;        // of this pass over all groups, and of the last one
+  std::vector<CoordinatedLag> worst_;  // of read(), while it has to leave some out
+  std::size_t resume_at_ = 0;          // the coordinator with which read() begins
+  std::size_t share_offsets_ = 0;      // as last listed
   std::uint64_t pass_ = 0;
   std::size_t next_coordinator_ = 0;
   std::size_t offsets_ahead_ = 0;  // what read_next() has read beyond its average

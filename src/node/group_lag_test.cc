@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -143,6 +144,27 @@ TEST_F(GroupLagTest, OneLoopMayHaveMoreThanItsPart) {
   const GroupLags all = node_.run(reader_.read());
   EXPECT_EQ(all.lags.size(), committed);
   EXPECT_EQ(all.left_out, 0U);
+}
+
+TEST_F(GroupLagTest, TheCapKeepsTheWorstLagOfEachGroupAndTopic) {
+  node_.create("wide", 4);
+  produce(1);
+  node_.world.run_for(60s);
+  produce(0);
+  node_.world.run_for(10s);
+  for (const char* group : {"a", "b", "c", "z"}) commit(group, "wide", {0, 1, 2, 3}, 0);
+  commit("z", "t", {0, 1}, 0);
+  GroupLagReader capped(*node_.broker, 5);
+  for (int scrape = 0; scrape < 2; ++scrape) {
+    const GroupLags all = node_.run(capped.read());
+    std::multiset<std::string> seen;
+    for (const GroupLag& one : all.lags) {
+      seen.insert(one.group.value() + " " +
+                  (one.records > 0 ? one.partition.to_string() : one.partition.topic.value()));
+    }
+    EXPECT_EQ(seen, (std::multiset<std::string>{"a wide", "b wide", "c wide", "z t-1", "z wide"}));
+    EXPECT_EQ(all.left_out, 13U);
+  }
 }
 
 // After a log was cut, or by an administrator's mistake.

@@ -7,6 +7,8 @@
 
 #include "base/base64.h"
 #include "base/text.h"
+#include "metadata/set_aside.h"
+#include "security/digest.h"
 #include "server/logins.h"
 
 namespace moldau::broker {
@@ -15,6 +17,9 @@ namespace {
 constexpr int kHttpUnauthorized = 401;
 constexpr int kHttpForbidden = 403;
 constexpr int kHttpUnavailable = 503;
+
+// Whether a node without logins may serve a caller as User:ANONYMOUS.
+enum class Anonymous : std::uint8_t { kPossible, kRefused };
 
 std::unexpected<HttpRefusal> refuse_http(int status, std::string text) {
   return std::unexpected(HttpRefusal{.status = status, .text = std::move(text)});
@@ -70,16 +75,17 @@ rt::Task<HttpAdmission> log_in_by_header(BrokerServices* broker, const HttpCalle
                                         .of_token = mechanism == "Bearer"});
 }
 
-HttpAdmission admit_anonymous(BrokerServices& broker, const HttpCaller& caller, HttpRoute route) {
+HttpAdmission admit_anonymous(BrokerServices& broker, const HttpCaller& caller,
+                              Anonymous anonymous) {
   if (broker.shard(0).logins().any()) {
     return refuse_http(kHttpUnauthorized,
                        "Log in, with a user's password (Basic, over TLS) or a bearer token.");
   }
-  if (route == HttpRoute::kMetrics) {
+  if (anonymous == Anonymous::kRefused) {
     return refuse_http(
         kHttpForbidden,
         "moldau.http.metrics.login is set and no listener has SASL, so only a client "
-        "certificate can log in.");
+        "certificate or moldau.http.metrics.token can log in.");
   }
   const config::AccessSettings& access = broker.config().access;
   const bool local = access.http_data_localhost || is_loopback_address(caller.listener_host);
@@ -92,12 +98,9 @@ HttpAdmission admit_anonymous(BrokerServices& broker, const HttpCaller& caller, 
       "is published on loopback, set moldau.http.data.localhost=true.");
 }
 
-}  // namespace
-
-rt::Task<HttpAdmission> admit_http(BrokerServices* broker, HttpCaller caller, HttpRoute route,
-                                   std::vector<HttpRight> rights) {
+rt::Task<HttpAdmission> log_in_and_authorize(BrokerServices* broker, HttpCaller caller,
+                                             Anonymous anonymous, std::vector<HttpRight> rights) {
   const config::AccessSettings& access = broker->config().access;
-  if (route == HttpRoute::kMetrics && !access.http_metrics_login) co_return Principal{};
   // Before that the node may know neither its users nor its ACLs.
   if (!broker->serving() || (access.acls && !broker->acls_loaded())) {
     co_return refuse_http(kHttpUnavailable, "The node is not ready: see /readyz.");
@@ -126,7 +129,7 @@ rt::Task<HttpAdmission> admit_http(BrokerServices* broker, HttpCaller caller, Ht
                           "The client's certificate names no principal: its subject is empty, or "
                           "no rule of ssl.principal.mapping.rules fits it.");
   } else {
-    context.principal = CO_TRY(admit_anonymous(*broker, caller, route));
+    context.principal = CO_TRY(admit_anonymous(*broker, caller, anonymous));
   }
   for (const auto& [operation, type, name] : rights) {
     if (broker->shard(0).authorizer().authorize(context, operation, type, name)) continue;
@@ -135,6 +138,44 @@ rt::Task<HttpAdmission> admit_http(BrokerServices* broker, HttpCaller caller, Ht
                                               std::string(name_of(type)) + ".");
   }
   co_return context.principal;
+}
+
+bool has_metrics_token(const config::AccessSettings& access, const HttpCaller& caller) {
+  const auto token = credentials_of(caller.authorization.reveal(), "bearer");
+  return token && !access.http_metrics_token.empty() &&
+         security::same_secret(*token, access.http_metrics_token.reveal());
+}
+
+}  // namespace
+
+rt::Task<HttpAdmission> admit_http(BrokerServices* broker, HttpCaller caller,
+                                   std::vector<HttpRight> rights) {
+  co_return co_await log_in_and_authorize(broker, std::move(caller), Anonymous::kPossible,
+                                          std::move(rights));
+}
+
+rt::Task<MetricsAdmission> admit_to_metrics(BrokerServices* broker, HttpCaller caller) {
+  const config::AccessSettings& access = broker->config().access;
+  if (has_metrics_token(access, caller)) co_return VisibleNames{};
+  if (access.http_metrics_login) {
+    CO_TRY(co_await log_in_and_authorize(broker, std::move(caller), Anonymous::kRefused,
+                                         std::vector<HttpRight>(1)));
+    co_return VisibleNames{};
+  }
+  if (!access.acls) co_return VisibleNames{};
+  const HttpAdmission principal = co_await admit_http(broker, caller, {});
+  if (!principal) co_return VisibleNames{.all = false};
+  // The page is written off the loops, where a loop's authorizer cannot be asked.
+  auto may_describe = [image = broker->image(), super_users = access.super_users,
+                       open = access.open_without_acls, who = principal->to_string(),
+                       host = caller.peer.host](ResourceType type, std::string_view name) {
+    return metadata::decide_access(*image, {.super_users = super_users, .open_without_acls = open},
+                                   {who, host, Operation::kDescribe, type, name})
+        .allowed;
+  };
+  // With this right DescribeLogDirs names every topic, and ListGroups every group.
+  const bool all = may_describe(ResourceType::kCluster, kClusterResource);
+  co_return VisibleNames{.all = all, .may_describe = std::move(may_describe)};
 }
 
 }  // namespace moldau::broker

@@ -10,9 +10,13 @@
 
 namespace moldau::broker {
 
-// Returns the caller's principal if it may use this kind of route and has all of `rights`.
+// Returns the caller's principal if it may use the routes under /v1 and has all of `rights`.
 // Otherwise it returns the HTTP error to send.
-rt::Task<HttpAdmission> admit_http(BrokerServices* broker, HttpCaller caller, HttpRoute route,
+rt::Task<HttpAdmission> admit_http(BrokerServices* broker, HttpCaller caller,
                                    std::vector<HttpRight> rights);
+
+// Only moldau.http.metrics.login refuses a caller. Otherwise a missing or failed login just hides
+// the names, so that the alerts go on while logins are broken.
+rt::Task<MetricsAdmission> admit_to_metrics(BrokerServices* broker, HttpCaller caller);
 
 }  // namespace moldau::broker

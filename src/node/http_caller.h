@@ -2,10 +2,11 @@
 // the arguments and the result of Admin::admit(), and are values, usable on any loop.
 #pragma once
 
-#include <cstdint>
 #include <expected>
+#include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/secret.h"
@@ -41,9 +42,16 @@ struct HttpRight {
   std::string name{metadata::kAclCluster};
 };
 
-enum class HttpRoute : std::uint8_t {
-  kMetrics,  // This route is open to all, unless moldau.http.metrics.login is set.
-  kData,     // This stands for all routes under /v1.
+// The names that a caller may read in /metrics and /readyz. It may be asked on any thread.
+struct VisibleNames {
+  // Also those of links, and the texts of problems, which may name anything.
+  bool all = true;
+  // Without `all`, it decides on a topic or a group. If it is null, no name is visible.
+  std::function<bool(metadata::AclResource, std::string_view)> may_describe = nullptr;
+
+  [[nodiscard]] bool has(metadata::AclResource type, std::string_view name) const {
+    return all || (may_describe != nullptr && may_describe(type, name));
+  }
 };
 
 struct HttpRefusal {
@@ -59,5 +67,6 @@ struct HttpRefusal {
 };
 
 using HttpAdmission = std::expected<Principal, HttpRefusal>;
+using MetricsAdmission = std::expected<VisibleNames, HttpRefusal>;
 
 }  // namespace moldau::broker

@@ -112,11 +112,18 @@ std::size_t count_live_brokers(const Broker& self, const ImagePtr& image) {
   return count;
 }
 
+std::size_t count_nodes(const metadata::Image& image, const raft::VoterSet& voters) {
+  std::size_t count = voters.size();
+  for (const auto& [id, broker] : image.brokers()) {
+    if (voters.find(id) == nullptr) ++count;
+  }
+  return count;
+}
+
 rt::Task<std::vector<coord::GroupSize>> group_sizes_here(Shard* shard) {
   std::vector<coord::GroupSize> sizes;
-  shard->groups().for_each([&](const GroupDriver& driver) {
-    append(sizes, driver.list_sizes(kGroupLagsMax - sizes.size()));
-  });
+  shard->groups().for_each(
+      [&](const GroupDriver& driver) { append(sizes, driver.list_sizes(SIZE_MAX)); });
   co_return sizes;
 }
 
@@ -145,6 +152,7 @@ rt::Task<NodeSnapshot> NodeAdmin::snapshot() {
   const ImagePtr image = broker_->image();
   node.address = first_address(image->broker(node.node_id));
   if (broker_->serving()) node.brokers = count_live_brokers(*broker_, image);
+  if (broker_->serving()) node.nodes = count_nodes(*image, broker_->raft().voters());
   if (broker_->serving()) node.unclean_elections = broker_->publisher().unclean_elections();
   node.topics = image->topics().size();
   node.partitions = image->partition_count();
@@ -210,9 +218,12 @@ rt::Task<DiskSpaces> NodeAdmin::disk_spaces() {
   co_return spaces;
 }
 
-rt::Task<HttpAdmission> NodeAdmin::admit(HttpCaller caller, HttpRoute route,
-                                         std::vector<HttpRight> rights) {
-  co_return co_await admit_http(broker_, std::move(caller), route, std::move(rights));
+rt::Task<HttpAdmission> NodeAdmin::admit(HttpCaller caller, std::vector<HttpRight> rights) {
+  co_return co_await admit_http(broker_, std::move(caller), std::move(rights));
+}
+
+rt::Task<MetricsAdmission> NodeAdmin::admit_to_metrics(HttpCaller caller) {
+  co_return co_await broker::admit_to_metrics(broker_, std::move(caller));
 }
 
 void NodeAdmin::count_time(const LocalClient& who, base::Duration spent) {
@@ -260,9 +271,13 @@ rt::Task<GroupLags> NodeAdmin::group_lags() {
   for (std::size_t i = 0; i < broker_->shard_count(); ++i) {
     calls.add(broker_->shard(i).loop(), group_sizes_here(&broker_->shard(i)));
   }
+  // Groups with a lag come first, since their dangers depend on their members.
+  for (const GroupLag& lag : groups.lags) groups.members.try_emplace(lag.group, 0);
   for (const std::vector<coord::GroupSize>& sizes : co_await calls) {
     for (const coord::GroupSize& size : sizes) {
-      if (groups.members.size() < kGroupLagsMax) groups.members.emplace(size.group, size.members);
+      if (groups.members.size() < kGroupLagsMax || groups.members.contains(size.group)) {
+        groups.members[size.group] = size.members;
+      }
     }
   }
   co_return groups;

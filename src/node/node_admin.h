@@ -24,8 +24,9 @@ class NodeAdmin final : public Admin {
   [[nodiscard]] bool ready() const override { return broker_->unready().empty(); }
   [[nodiscard]] std::size_t replicas_behind() const override;
   [[nodiscard]] std::string_view stage() const override { return broker_->unready(); }
-  [[nodiscard]] rt::Task<HttpAdmission> admit(HttpCaller caller, HttpRoute route,
+  [[nodiscard]] rt::Task<HttpAdmission> admit(HttpCaller caller,
                                               std::vector<HttpRight> rights) override;
+  [[nodiscard]] rt::Task<MetricsAdmission> admit_to_metrics(HttpCaller caller) override;
   void audit_tls_login(rt::Loop& loop, std::string_view listener, const LocalClient& who,
                        std::string_view failure) override;
   void count_time(const LocalClient& who, base::Duration spent) override;

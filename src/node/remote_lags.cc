@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "client/list_offsets.h"
@@ -17,6 +18,9 @@ namespace moldau::broker {
 namespace {
 
 using LeaderOffsets = std::map<base::TopicPartition, base::Offset>;
+
+// A group that has read everything older than this is on time.
+constexpr std::chrono::milliseconds kLateAfter = std::chrono::minutes(1);
 
 rt::Task<LeaderOffsets> list_leader_offsets(client::Channel* channel,
                                             std::set<base::TopicPartition> partitions,
@@ -99,6 +103,38 @@ rt::Task<> fetch_oldest(client::Channel* channel, base::TopicPartition named, La
     }
     one->from = std::min(header.next_offset(), one->end);
   }
+  one->oldest = one->from < one->end ? std::optional(one->from) : std::nullopt;
+}
+
+struct UnknownTime {
+  base::TopicPartition named;
+  LagPosition* position = nullptr;
+  bool on_time = false;
+  std::size_t rank = 0;  // among those of its group
+};
+
+// Busy groups need new fetches in each scrape, and would use them all up. So the late positions
+// come first, and of these one of each group. One request tells which they are.
+rt::Task<> put_late_first(client::Channel* channel, std::vector<UnknownTime>* unknown,
+                          base::Instant deadline) {
+  std::set<base::TopicPartition> partitions;
+  for (const UnknownTime& one : *unknown) partitions.insert(one.named);
+  const base::Timestamp since(channel->loop()->wall_now().value() - kLateAfter.count());
+  const LeaderOffsets recent =
+      co_await list_leader_offsets(channel, std::move(partitions), since, deadline);
+  for (UnknownTime& one : *unknown) {
+    const auto first = recent.find(one.named);
+    one.on_time = first != recent.end() && first->second != base::kNoOffset &&
+                  one.position->from >= first->second;
+  }
+  const auto order = [](const UnknownTime& one) {
+    return std::tuple(one.on_time, one.rank, one.position->from - one.position->end,
+                      one.position->number);
+  };
+  std::ranges::sort(*unknown, {}, order);
+  std::map<std::size_t, std::size_t> of_group;
+  for (UnknownTime& one : *unknown) one.rank = of_group[one.position->group]++;
+  std::ranges::sort(*unknown, {}, order);
 }
 
 }  // namespace
@@ -141,7 +177,7 @@ rt::Task<std::vector<LagPosition>> look_at_leader(Broker* broker, base::BrokerId
     local_starts =
         co_await list_leader_offsets(channel, partitions, wire::kEarliestLocalTimestamp, deadline);
   }
-  std::size_t fetches = 0;
+  std::vector<UnknownTime> unknown;
   for (LagPosition& one : standings) {
     const base::TopicPartition named = name_of(one);
     if (!starts.contains(named) || !ends.contains(named)) continue;
@@ -152,8 +188,13 @@ rt::Task<std::vector<LagPosition>> look_at_leader(Broker* broker, base::BrokerId
     one.settled = one.time.has_value();
     const bool may_fetch =
         !one.unasked || (local_starts.contains(named) && one.from >= local_starts.at(named));
-    if (!one.time && may_fetch) co_await fetch_oldest(channel, named, &one, &fetches, deadline);
     one.oldest = one.from < one.end ? std::optional(one.from) : std::nullopt;
+    if (one.oldest && !one.time && may_fetch) unknown.push_back({.named = named, .position = &one});
+  }
+  if (unknown.size() > kRemoteLagFetchesMax) co_await put_late_first(channel, &unknown, deadline);
+  std::size_t fetches = 0;
+  for (const UnknownTime& one : unknown) {
+    co_await fetch_oldest(channel, one.named, one.position, &fetches, deadline);
   }
   if (kept == nullptr) co_await channel->close_and_join();
   co_return standings;

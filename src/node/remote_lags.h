@@ -18,14 +18,15 @@ namespace moldau::broker {
 
 class Broker;
 
-// One scrape fetches at most this many batches from a broker to learn record timestamps. The
-// remaining timestamps are fetched in later scrapes.
+// One scrape fetches at most this many batches from a broker to learn record timestamps. Groups
+// that are far behind come first. The remaining timestamps are fetched in later scrapes.
 inline constexpr std::size_t kRemoteLagFetchesMax = 64;
 
 // A group's position in one partition. `time` is the timestamp of its oldest unread record, and may
 // be known from the previous scrape.
 struct LagPosition {
   std::size_t number = 0;  // The index of this entry in the list of committed offsets.
+  std::size_t group = 0;   // The index of its group's first entry in that list.
   base::TopicIdPartition id;
   base::Offset committed;
   // The search for the oldest unread record starts here. From `committed` up to this offset there

@@ -26,12 +26,15 @@ std::string page_error(const std::string& where, const client::HttpError& error,
 
 rt::Task<std::expected<std::string, std::string>> http_get(rt::Loop& loop, rt::Endpoint server,
                                                            std::string path, base::Duration timeout,
-                                                           rt::TlsContextRef tls) {
+                                                           rt::TlsContextRef tls,
+                                                           base::Secret authorization) {
   const std::string where = (tls == nullptr ? "http://" : "https://") + server.to_string() + path;
+  const std::string login =
+      authorization.empty() ? "" : "\r\nAuthorization: " + authorization.reveal();
   client::HttpCall call{.server = server,
                         .tls = tls,
                         .request = "GET " + path + " HTTP/1.0\r\nHost: " + server.to_string() +
-                                   "\r\nConnection: close\r\n\r\n",
+                                   login + "\r\nConnection: close\r\n\r\n",
                         .connect_timeout = timeout,
                         .read_timeout = timeout,
                         .response_bytes_max = kPageBytesMax};

@@ -6,6 +6,7 @@
 
 #include <fmt/core.h>
 
+#include "client/login.h"
 #include "cmd/moldau/cluster/http_get.h"
 #include "cmd/moldau/cluster/samples.h"
 #include "cmd/moldau/common/client_options.h"
@@ -40,6 +41,21 @@ std::string number_text(std::string_view name, double value) {
   return whole ? human_count(static_cast<std::uint64_t>(value)) : fmt::format("{:.4g}", value);
 }
 
+// A password leaves only over TLS. So does a token, if the command hides it from the brokers' path.
+rt::Task<std::expected<base::Secret, std::string>> login_of(client::Cluster* cluster, bool tls) {
+  const client::ChannelSecurity& security = cluster->options().channel.security;
+  if (security.sasl == nullptr || (!tls && security.tls != nullptr)) co_return base::Secret();
+  auto login = co_await security.sasl->http_authorization(&cluster->loop(), cluster->token());
+  if (login && !tls && !login->reveal().starts_with("Bearer ")) co_return base::Secret();
+  co_return login;
+}
+
+bool hides_names(const Metrics& metrics) {
+  return std::ranges::any_of(metrics.samples, [](const Sample& sample) {
+    return sample.name == "moldau_names_hidden" && sample.value > 0;
+  });
+}
+
 // Keeps the samples of the last look, from which the rates come.
 class MetricsRun : public ClientRun {
  public:
@@ -64,8 +80,13 @@ class MetricsRun : public ClientRun {
       }
       server = {.host = named->host, .port = named->port};
     }
+    const auto login = co_await login_of(&cluster, *tls != nullptr);
+    if (!login) {
+      print_error("cannot log in: " + login.error());
+      co_return kExitFailed;
+    }
     const auto page = co_await http_get(cluster.loop(), server, "/metrics",
-                                        cluster.options().channel.connect_timeout, *tls);
+                                        cluster.options().channel.connect_timeout, *tls, *login);
     if (!page) {
       print_error(page.error() + " (the node's moldau.http.listener; --http names another)");
       co_return kExitFailed;
@@ -74,6 +95,11 @@ class MetricsRun : public ClientRun {
     const base::Instant now = cluster.loop().now();
     const double seconds = std::chrono::duration<double>(now - looked_at_).count();
     options_->client.json ? print_json(document(metrics)) : print(metrics, seconds);
+    if (hides_names(metrics)) {
+      std::cerr << "note: the node leaves out the topics and groups that this caller may not "
+                   "describe. A password counts only with --http https://HOST:PORT; without TLS, "
+                   "give moldau.http.metrics.token in --sasl-token-file.\n";
+    }
     before_.clear();
     for (const Sample& sample : metrics.samples) {
       if (sample.counter) before_[{sample.name, sample.labels}] = sample.value;

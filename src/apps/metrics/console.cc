@@ -9,21 +9,17 @@ namespace {
 
 constexpr std::string_view kMetrics = "text/plain; version=0.0.4; charset=utf-8";
 
-// As Exchange::admit(), with refusals as plain text.
-rt::Task<Refusable<broker::Principal>> admit_plainly(Exchange* exchange, broker::HttpRoute route,
-                                                     std::vector<broker::HttpRight> rights) {
-  auto admitted = co_await exchange->admin().admit(exchange->caller(), route, std::move(rights));
-  if (admitted) co_return std::move(*admitted);
-  co_return std::unexpected(
-      with_challenges(last_words(admitted.error().status, admitted.error().text), admitted.error(),
-                      exchange->caller().tls));
+// Unlike Exchange::admit(), these routes refuse in plain text.
+Response plain_refusal(Exchange& exchange, const broker::HttpRefusal& why) {
+  return with_challenges(last_words(why.status, why.text), why, exchange.caller().tls);
 }
 
 rt::Task<Outcome> serve_health(Exchange*) { co_return last_words(200, "ok"); }
 
 rt::Task<Outcome> serve_whoami(Exchange* exchange) {
-  const auto principal = CO_TRY(co_await admit_plainly(exchange, broker::HttpRoute::kData, {}));
-  co_return last_words(200, principal.to_string());
+  const auto principal = co_await exchange->admin().admit(exchange->caller(), {});
+  if (!principal) co_return std::unexpected(plain_refusal(*exchange, principal.error()));
+  co_return last_words(200, principal->to_string());
 }
 
 }  // namespace
@@ -48,8 +44,8 @@ rt::Task<std::expected<void, std::string>> Console::start() {
 }
 
 rt::Task<Outcome> Console::metrics(Exchange* exchange) {
-  CO_TRY(co_await admit_plainly(exchange, broker::HttpRoute::kMetrics,
-                                std::vector<broker::HttpRight>(1)));
+  auto visible = co_await admin_->admit_to_metrics(exchange->caller());
+  if (!visible) co_return std::unexpected(plain_refusal(*exchange, visible.error()));
   std::string names = exchange->query("names").value_or(options_.metric_names);
   NodeMetrics metrics{.node = co_await admin_->snapshot(),
                       .topics = co_await admin_->topics(),
@@ -59,7 +55,8 @@ rt::Task<Outcome> Console::metrics(Exchange* exchange) {
                       .load = {},
                       .process = std::nullopt};
   metrics.load = recent_.look(metrics.node, loop_->now());
-  MetricsText more;
+  metrics.visible = std::move(*visible);
+  MetricsText more(metrics.visible);
   if (names != "kafka") {
     metrics.check_inputs = co_await admin_->check_inputs();
     // A disk that hangs may not report its space either, and the scrape has to tell of the hang.
@@ -116,10 +113,9 @@ rt::Task<Outcome> Console::readiness(Exchange* exchange) {
         "; " + std::to_string(waiting) +
         " partitions are not served until there is space, or more files may be open: see the log";
   }
-  // Names of topics, groups and directories are for those who may read them in /metrics.
-  const bool with_names = (co_await admin_->admit(exchange->caller(), broker::HttpRoute::kMetrics,
-                                                  std::vector<broker::HttpRight>(1)))
-                              .has_value();
+  // The text of a problem may name any topic or group.
+  const auto visible = co_await admin_->admit_to_metrics(exchange->caller());
+  const bool with_names = visible && visible->all;
   for (const storage::DirectorySpace& space : node.directories) {
     if (!with_names) break;
     if (!space.offline.empty()) text += "; " + space.offline;

@@ -110,6 +110,9 @@ TEST_F(ConsoleTest, ReadinessHasOnlyCountsForWhoMayNotReadTheMetrics) {
   admin_.is_ready = true;
   admin_.findings.add(broker::HealthKind::kUnderReplicated, "confidential-0", "a cause");
   EXPECT_TRUE(get("/readyz").contains("confidential-0"));
+  admin_.visible = {.all = false};
+  EXPECT_TRUE(get("/readyz").ends_with("\nready; 1 partition is under-replicated\n"));
+  admin_.visible = {};
   admin_.admission = std::unexpected(broker::HttpRefusal{.status = 401, .text = "Log in."});
   const std::string page = get("/readyz");
   EXPECT_TRUE(page.starts_with("HTTP/1.1 200 ")) << page;

@@ -14,10 +14,14 @@ class FakeAdmin final : public broker::Admin {
   rt::Task<broker::Health> health() override { co_return findings; }
   rt::Task<broker::CheckInputs> check_inputs() override { co_return inputs; }
   rt::Task<broker::DiskSpaces> disk_spaces() override { co_return disks; }
-  rt::Task<broker::HttpAdmission> admit(broker::HttpCaller caller, broker::HttpRoute,
+  rt::Task<broker::HttpAdmission> admit(broker::HttpCaller caller,
                                         std::vector<broker::HttpRight>) override {
     asked = std::move(caller);
     co_return admission;
+  }
+  rt::Task<broker::MetricsAdmission> admit_to_metrics(broker::HttpCaller) override {
+    if (!admission) co_return std::unexpected(admission.error());
+    co_return visible;
   }
   void audit_tls_login(rt::Loop&, std::string_view, const broker::LocalClient&,
                        std::string_view) override {}
@@ -42,6 +46,7 @@ class FakeAdmin final : public broker::Admin {
   broker::HttpCaller asked;
   std::vector<broker::LocalClient> clients;
   broker::HttpAdmission admission;
+  broker::VisibleNames visible;
   broker::NodeSnapshot node;
   broker::TopicsSnapshot seen;
   broker::GroupLags groups;

@@ -60,7 +60,10 @@ void exporter_partitions(MetricsText& text, const NodeMetrics& metrics, std::str
   for (const TopicSnapshot& topic : metrics.topics.topics) {
     for (const PartitionSnapshot& partition : topic.partitions) {
       if (!partition.leads) continue;
-      if (told++ == kPartitionsToldMax) return;
+      if (told++ >= kPartitionsToldMax) {
+        text.nameless_value(name, of(partition));
+        continue;
+      }
       text.value(name, {{"topic", topic.topic}, {"partition", partition.partition}}, of(partition));
     }
   }

@@ -9,7 +9,7 @@ std::optional<std::string> metrics_text(std::string_view names, const broker::Ad
   const bool own = names == "moldau" || names == "both";
   const bool kafka = names == "kafka" || names == "both";
   if (!own && !kafka) return std::nullopt;
-  MetricsText text;
+  MetricsText text(metrics.visible);
   if (own) {
     add_own_metrics(text, admin, metrics);
     add_danger_metrics(text, metrics);

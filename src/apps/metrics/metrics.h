@@ -24,6 +24,7 @@ struct NodeMetrics {
   std::optional<rt::ProcessStats> process;
   broker::CheckInputs check_inputs = {};
   broker::DiskSpaces disks = {};
+  broker::VisibleNames visible = {};  // to the caller
 };
 
 // Topics, and for Kafka's names partitions, that one look tells: some MB. What is beyond is

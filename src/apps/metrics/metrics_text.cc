@@ -1,5 +1,6 @@
 #include "metrics/metrics_text.h"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <cmath>
@@ -57,37 +58,106 @@ void append_number(std::string& out, double number) {
 std::string_view label_text(const LabelValue& value) { return value.text(); }
 std::string_view label_text(const std::string& value) { return value; }
 
-void append_sample(std::string& out, std::string_view name, const auto& labels, double number) {
+// The labels that name what ACLs hide, and those that mean nothing without such a name.
+constexpr std::array<std::string_view, 7> kNamingLabels{
+    "topic", "group", "consumergroup", "link", "holder", "partition", "producer_id"};
+
+bool is_hidden(const broker::VisibleNames& visible, std::string_view label,
+               std::string_view value) {
+  if (visible.all) return false;
+  if (label == "topic") return !visible.has(metadata::AclResource::kTopic, value);
+  if (label == "group" || label == "consumergroup") {
+    return !visible.has(metadata::AclResource::kGroup, value);
+  }
+  return label == "link" || (label == "holder" && value.starts_with("link "));
+}
+
+// How the values without a name become one.
+enum class Fold : std::uint8_t { kNone, kSum, kHighest, kLowest };
+
+Fold fold_of(std::string_view name) {
+  // Most of Kafka's metrics have a total already, or are offsets. These three have common alerts.
+  if (name == "kafka_consumergroup_lag" || name == "kafka_consumergroup_lag_sum" ||
+      name == "kafka_topic_partition_under_replicated_partition") {
+    return Fold::kHighest;
+  }
+  // A sum of counters would fall when a topic is deleted, which a rate takes for a restart.
+  if (name.starts_with("kafka_") || name.ends_with("_total")) return Fold::kNone;
+  if (name.ends_with("_expiry_time_seconds")) return Fold::kLowest;
+  return name.ends_with("_seconds") || name.ends_with("_failing") ? Fold::kHighest : Fold::kSum;
+}
+
+void append_series(std::string& out, std::string_view name, const auto& labels, bool with_names) {
   out += name;
   char separator = '{';
   for (const auto& [label, value] : labels) {
-    out += separator;
+    if (!with_names && std::ranges::count(kNamingLabels, label) > 0) continue;
+    out += std::exchange(separator, ',');
     out.append(label).append("=\"");
     append_escaped(out, label_text(value));
     out += '"';
-    separator = ',';
   }
-  out += labels.size() > 0 ? "} " : " ";
-  append_number(out, number);
-  out += '\n';
+  out += separator == ',' ? "} " : " ";
 }
 
 }  // namespace
 
+void MetricsText::add(std::string_view name, const auto& labels, double number) {
+  const bool hidden = std::ranges::any_of(labels, [this](const auto& label) {
+    return is_hidden(visible_, label.first, label_text(label.second));
+  });
+  if (hidden) {
+    std::string series;
+    append_series(series, name, labels, false);
+    add_nameless(name, std::move(series), number);
+    return;
+  }
+  append_series(out_, name, labels, true);
+  append_number(out_, number);
+  out_ += '\n';
+}
+
+void MetricsText::add_nameless(std::string_view name, std::string series, double number) {
+  const Fold fold = fold_of(name);
+  if (fold == Fold::kNone) return;
+  const auto [entry, is_new] = nameless_.try_emplace(std::move(series), number);
+  if (is_new) return;
+  double& all = entry->second;
+  if (fold == Fold::kSum) all += number;
+  if (fold == Fold::kHighest) all = std::max(all, number);
+  if (fold == Fold::kLowest) all = std::min(all, number);
+}
+
+void MetricsText::end_family() {
+  for (const auto& [series, number] : std::exchange(nameless_, {})) {
+    out_ += series;
+    append_number(out_, number);
+    out_ += '\n';
+  }
+}
+
+std::string MetricsText::take() {
+  end_family();
+  return std::move(out_);
+}
+
 void MetricsText::describe(std::string_view name, std::string_view type, std::string_view help) {
+  end_family();
   out_.append("# HELP ").append(name).append(" ").append(help);
   out_.append("\n# TYPE ").append(name).append(" ").append(type).append("\n");
 }
 
 void MetricsText::value(std::string_view name, Labels labels, double number) {
-  append_sample(out_, name, labels, number);
+  add(name, labels, number);
+}
+
+void MetricsText::nameless_value(std::string_view name, double number) {
+  add_nameless(name, std::string(name) + " ", number);
 }
 
 void MetricsText::family(const broker::MetricFamily& family) {
   describe(family.name, family.name.ends_with("_total") ? "counter" : "gauge", family.help);
-  for (const auto& sample : family.samples) {
-    append_sample(out_, family.name, sample.labels, sample.value);
-  }
+  for (const auto& sample : family.samples) add(family.name, sample.labels, sample.value);
 }
 
 void MetricsText::single(std::string_view name, std::string_view type, std::string_view help,

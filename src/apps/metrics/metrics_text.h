@@ -1,9 +1,11 @@
 // MetricsText writes Prometheus' text exposition format (0.0.4): a family of metrics is described
-// first, then come its values. One scrape.
+// first, then come its values. Every value passes through here, so this is where the names that the
+// caller may not see are left out. One scrape.
 #pragma once
 
 #include <concepts>
 #include <initializer_list>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -11,6 +13,7 @@
 #include "apis/metric_family.h"
 #include "base/strong.h"
 #include "base/time.h"
+#include "node/admin.h"
 
 namespace moldau::console {
 
@@ -34,14 +37,25 @@ using Labels = std::initializer_list<std::pair<std::string_view, LabelValue>>;
 
 class MetricsText {
  public:
+  explicit MetricsText(broker::VisibleNames visible = {}) : visible_(std::move(visible)) {}
+
   void describe(std::string_view name, std::string_view type, std::string_view help);
   void value(std::string_view name, Labels labels, double number);
+  // For a value that gets no series of its own. So that an alert still fires, it counts in one
+  // series of its metric that has no names.
+  void nameless_value(std::string_view name, double number);
   // One value without labels, described.
   void single(std::string_view name, std::string_view type, std::string_view help, double number);
   void family(const broker::MetricFamily& family);
-  [[nodiscard]] std::string take() { return std::move(out_); }
+  [[nodiscard]] std::string take();
 
  private:
+  void add(std::string_view name, const auto& labels, double number);
+  void add_nameless(std::string_view name, std::string series, double number);
+  void end_family();
+
+  broker::VisibleNames visible_;
+  std::map<std::string, double> nameless_;  // of the current family, by series
   std::string out_;
 };
 

@@ -34,6 +34,9 @@ void node_part(MetricsText& text, const NodeSnapshot& node) {
               static_cast<double>(node.topics));
   text.single("moldau_cluster_partitions", "gauge", "Partitions of the cluster.",
               static_cast<double>(node.partitions));
+  text.describe("moldau_cluster_nodes", "gauge",
+                "Nodes that the cluster should have: its registered brokers and its voters.");
+  if (node.nodes) text.value("moldau_cluster_nodes", {}, static_cast<double>(*node.nodes));
 }
 
 void health_part(MetricsText& text, const broker::Health& health) {
@@ -587,8 +590,9 @@ void group_part(MetricsText& text, const broker::GroupLags& groups) {
     if (lag.age) tell("moldau_group_lag_seconds", lag, seconds(*lag.age));
   }
   text.single("moldau_group_lags_left_out", "gauge",
-              "Committed offsets beyond the first 10,000, which have neither "
-              "moldau_group_lag_records nor moldau_group_lag_seconds.",
+              "Committed offsets that have neither moldau_group_lag_records nor "
+              "moldau_group_lag_seconds. A node reports 10,000: first the worst lag of each group, "
+              "then its worst in each topic, then the highest of the others.",
               static_cast<double>(groups.left_out));
 }
 
@@ -668,6 +672,10 @@ void add_limit_metrics(MetricsText& text, const broker::LimitUses& limits) {
 
 void add_own_metrics(MetricsText& text, const broker::Admin& admin, const NodeMetrics& metrics) {
   node_part(text, metrics.node);
+  text.single("moldau_names_hidden", "gauge",
+              "1 if the caller may not see all topics, groups and links. A gauge then has one "
+              "series without names for the hidden ones: their worst time, or else their sum.",
+              metrics.visible.all ? 0 : 1);
   health_part(text, metrics.health);
   if (metrics.topics.controller) controller_part(text, *metrics.topics.controller);
   shard_part(text, metrics.node);

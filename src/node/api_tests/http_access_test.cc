@@ -21,11 +21,23 @@ HttpCaller http_caller(std::string authorization = "") {
 
 // The principal, or the status.
 std::string admitted_as(TestNode& node, const HttpCaller& caller,
-                        HttpRoute route = HttpRoute::kData, std::vector<HttpRight> rights = {}) {
+                        std::vector<HttpRight> rights = {}) {
   // The node learns a moment after its start that it has all ACLs.
   node.world.run_for(1s);
-  const auto admission = node.run(admit_http(node.broker.get(), caller, route, std::move(rights)));
+  const auto admission = node.run(admit_http(node.broker.get(), caller, std::move(rights)));
   return admission ? admission->name : std::to_string(admission.error().status);
+}
+
+// "all", those of the topics t and u that /metrics may name, or the status.
+std::string names_for(TestNode& node, const HttpCaller& caller) {
+  node.world.run_for(1s);
+  const auto visible = node.run(admit_to_metrics(node.broker.get(), caller));
+  if (!visible) return std::to_string(visible.error().status);
+  if (visible->all) return "all";
+  std::string names;
+  for (const char* topic : {"t", "u"})
+    names += visible->has(ResourceType::kTopic, topic) ? topic : "";
+  return names;
 }
 
 std::map<std::string, std::string> with_http_users(std::map<std::string, std::string> more) {
@@ -47,9 +59,9 @@ TEST(HttpAccess, TakesTheUsersAndTheAclsOfTheListeners) {
   const HttpCaller alice = http_caller(basic_header("alice:a:b"));
   EXPECT_EQ(admitted_as(node, alice), "alice");
   const std::vector<HttpRight> reading{{Operation::kRead, ResourceType::kTopic, "t"}};
-  EXPECT_EQ(admitted_as(node, alice, HttpRoute::kData, reading), "403");
+  EXPECT_EQ(admitted_as(node, alice, reading), "403");
   node.ask(allowing("alice", Operation::kRead, "t", "10.0.0.1"), 3);
-  EXPECT_EQ(admitted_as(node, alice, HttpRoute::kData, reading), "alice");
+  EXPECT_EQ(admitted_as(node, alice, reading), "alice");
   const std::vector<std::string> wrong{basic_header("alice:a"),
                                        basic_header("alice"),
                                        "Basic",
@@ -77,23 +89,44 @@ TEST(HttpAccess, TakesAPasswordOnlyOverTlsAndNotFromAnotherSite) {
   EXPECT_EQ(admitted_as(node, caller), "403");
 }
 
-TEST(HttpAccess, MetricsAreOpenUnlessTheyAreClosed) {
-  const std::vector<HttpRight> describing(1);
-  TestNode open(1, with_http_users({}));
-  EXPECT_EQ(admitted_as(open, http_caller("Bearer of-a-proxy"), HttpRoute::kMetrics, describing),
-            "ANONYMOUS");
-  TestNode closed(1, with_http_users({{"moldau.http.metrics.login", "true"}}));
-  EXPECT_EQ(admitted_as(closed, http_caller(), HttpRoute::kMetrics, describing), "401");
+// Guards: access
+TEST(HttpAccess, MetricsNameWhatTheCallerMayDescribe) {
+  TestNode open(1, {});
+  EXPECT_EQ(names_for(open, http_caller("Bearer of-a-proxy")), "all");
+  TestNode node(1, with_http_users({}));
+  const HttpCaller alice = http_caller(basic_header("alice:a:b"));
+  // Neither is User:ANONYMOUS, who is a super user here.
+  EXPECT_EQ(names_for(node, http_caller()), "");
+  EXPECT_EQ(names_for(node, http_caller("Bearer of-a-proxy")), "");
+  EXPECT_EQ(names_for(node, alice), "");
+  node.ask(allowing("alice", Operation::kRead, "t"), 3);
+  EXPECT_EQ(names_for(node, alice), "t");
+  EXPECT_EQ(names_for(node, http_caller(basic_header("alice:wrong"))), "");
+  auto of_cluster = allowing("alice", Operation::kDescribe, std::string(kClusterResource));
+  of_cluster.creations[0].resource_type = static_cast<std::int8_t>(ResourceType::kCluster);
+  node.ask(of_cluster, 3);
+  EXPECT_EQ(names_for(node, alice), "all");
+}
+
+TEST(HttpAccess, MetricsCanBeClosedAndTheirTokenOpensNothingElse) {
+  TestNode closed(1, with_http_users({{"moldau.http.metrics.login", "true"},
+                                      {"moldau.http.metrics.token", "0123456789abcdef"}}));
+  EXPECT_EQ(names_for(closed, http_caller()), "401");
   HttpCaller caller = http_caller();
   caller.certificate_name = "CN=scraper";
-  EXPECT_EQ(admitted_as(closed, caller, HttpRoute::kMetrics, describing), "403");
+  EXPECT_EQ(names_for(closed, caller), "403");
   EXPECT_EQ(admitted_as(closed, caller), "CN=scraper");
+  caller = http_caller("Bearer 0123456789abcdef");
+  caller.tls = false;
+  EXPECT_EQ(names_for(closed, caller), "all");
+  EXPECT_EQ(admitted_as(closed, caller), "401");
+  EXPECT_EQ(names_for(closed, http_caller("Bearer 0123456789abcdeg")), "401");
 }
 
 TEST(HttpAccess, WithoutLoginsDataStaysOnThisMachine) {
   TestNode node(1, {{"moldau.http.metrics.login", "true"}});
   HttpCaller caller = http_caller();
-  EXPECT_EQ(admitted_as(node, caller, HttpRoute::kMetrics), "403");
+  EXPECT_EQ(names_for(node, caller), "403");
   for (const char* host : {"localhost", "127.0.0.1:9644", "[::1]:9644"}) {
     caller.host = host;
     EXPECT_EQ(admitted_as(node, caller), "ANONYMOUS") << host;

@@ -23,6 +23,8 @@ std::vector<std::string> parse_super_users(std::string_view text) {
 namespace internal {
 namespace {
 
+constexpr std::size_t kMetricsTokenBytesMin = 16;
+
 bool has_listener(const NetworkConfig& network, const auto& wanted) {
   return std::ranges::any_of(network.broker_listeners, wanted) ||
          std::ranges::any_of(network.controller_listeners, wanted);
@@ -83,6 +85,12 @@ void read_access(ValuesReader& values, BrokerConfig& config) {
   access.http_data_localhost = values.boolean("moldau.http.data.localhost");
   access.console_write = values.boolean("moldau.console.write");
   access.http_metrics_login = values.boolean("moldau.http.metrics.login");
+  const std::string token = values.maybe_text("moldau.http.metrics.token").value_or("");
+  values.require(token.empty() || token.size() >= kMetricsTokenBytesMin,
+                 "moldau.http.metrics.token",
+                 "moldau.http.metrics.token is so short that it can be guessed: make one with "
+                 "openssl rand -hex 16");
+  access.http_metrics_token = token;
 }
 
 }  // namespace internal

@@ -7,6 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/secret.h"
+
 namespace moldau::config {
 
 inline constexpr std::string_view kStandardAuthorizer =
@@ -32,6 +34,7 @@ struct AccessSettings {
   bool http_data_localhost = false;  // serve /v1 without a login if the request names this machine
   bool console_write = false;        // the web console may change the cluster
   bool http_metrics_login = false;   // /metrics needs Describe on the cluster
+  base::Secret http_metrics_token;   // opens all of /metrics, and nothing else; may be empty
 };
 
 // Returns the principals in a value of super.users.

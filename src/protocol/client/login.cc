@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "base/base64.h"
 #include "base/result.h"
 #include "base/text.h"
 #include "client/channel.h"
@@ -32,8 +33,8 @@ rt::Task<ClientResult<base::Milliseconds64>> Login::log_in(Channel* channel,
   const auto held = co_await secret_.get(channel->loop(), token);
   if (token.stop_requested()) co_return fail(ClientErrorKind::kConnection, "the login was stopped");
   if (!held) {
-    co_return fail(may_be_temporary(held.error()) ? ClientErrorKind::kConnection
-                                                  : ClientErrorKind::kAuthentication,
+    co_return fail(security::may_be_temporary(held.error()) ? ClientErrorKind::kConnection
+                                                            : ClientErrorKind::kAuthentication,
                    "no token: " + held.error());
   }
   const bool is_bearer = settings_.mechanism == security::kBearerMechanism;
@@ -56,6 +57,15 @@ rt::Task<ClientResult<base::Milliseconds64>> Login::log_in(Channel* channel,
     last.error().kind = ClientErrorKind::kConnection;
   }
   co_return CO_TRY(std::move(last)).lifetime;
+}
+
+rt::Task<std::expected<base::Secret, std::string>> Login::http_authorization(
+    rt::Loop* loop, rt::StopToken token) const {
+  if (tickets_ != nullptr || settings_.by_token) co_return base::Secret();
+  const auto held = CO_TRY(co_await secret_.get(loop, token));
+  co_return base::Secret(settings_.mechanism == security::kBearerMechanism
+                             ? "Bearer " + held->reveal()
+                             : "Basic " + base::to_base64(settings_.user + ":" + held->reveal()));
 }
 
 rt::Task<ClientResult<void>> Login::shake_hands(Channel* channel) const {

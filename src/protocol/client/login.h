@@ -30,6 +30,10 @@ class Login {
   // Yields the lifetime of the session, which is 0 when it has no end. A refusal is an error of the
   // kind kAuthentication. Nothing else may be sent on the channel meanwhile.
   rt::Task<ClientResult<base::Milliseconds64>> log_in(Channel* channel, rt::StopToken token) const;
+  // The same login as the value of HTTP's header Authorization. It is empty for Kerberos and for a
+  // delegation token, which HTTP does not take. The error says why there is no secret.
+  rt::Task<std::expected<base::Secret, std::string>> http_authorization(rt::Loop* loop,
+                                                                        rt::StopToken token) const;
 
  private:
   struct Reply {

@@ -347,7 +347,7 @@ rt::Task<Refusable<broker::Principal>> HttpConnection::admit(
     asking.known = login_->principal;
   }
   const bool logs_in = !asking.known;
-  auto admitted = co_await admin().admit(asking, broker::HttpRoute::kData, std::move(rights));
+  auto admitted = co_await admin().admit(asking, std::move(rights));
   if (!admitted) {
     Response refused = refusal(admitted.error().status, admitted.error().text).error();
     co_return std::unexpected(with_challenges(std::move(refused), admitted.error(), asking.tls));

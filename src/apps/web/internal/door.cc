@@ -13,7 +13,7 @@ using Admitted = console::Refusable<broker::Principal>;
 
 rt::Task<Admitted> admit_caller(console::Exchange* exchange, broker::HttpCaller caller) {
   CO_TRY(exchange->check_site());
-  auto admitted = co_await exchange->admin().admit(std::move(caller), broker::HttpRoute::kData, {});
+  auto admitted = co_await exchange->admin().admit(std::move(caller), {});
   if (admitted) {
     CO_TRY(exchange->count_for(*admitted));
     co_return std::move(*admitted);

@@ -364,7 +364,12 @@ constexpr Key kNodeRows[] = {
      "Memory for syslog messages that are not durable yet; beyond it the node reads no more."},
     {"moldau.http.metrics.login", Type::kBoolean, "false", any(), Importance::kMedium,
      Update::kReadOnly, kHonoured,
-     "Whether /metrics, which names topics and groups, needs a login and Describe on the cluster."},
+     "Whether /metrics refuses a caller without Describe on the cluster or "
+     "moldau.http.metrics.token. Otherwise a node with ACLs only leaves names out."},
+    {"moldau.http.metrics.token", Type::kPassword, kNull, any(), Importance::kMedium,
+     Update::kReadOnly, kHonoured,
+     "A bearer token for Prometheus, of at least 16 characters. It gets all names in /metrics and "
+     "/readyz, and no other right."},
     {"leader.replication.throttled.rate", Type::kLong, "9223372036854775807", at_least(0),
      Importance::kMedium, Update::kClusterWide, kHonoured,
      "Bytes a second that leaders send for throttled replicas.", true},
