@@ -101,6 +101,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view text = base::as_text(std::as_bytes(std::span(data, size)));
   serde::try_format(serde::Format::kAvro, text);
   serde::try_format(serde::Format::kJson, text);
+  // So that the first line's subschemas have to say what they have evaluated.
+  serde::try_format(serde::Format::kJson,
+                    R"({"unevaluatedProperties":false,"unevaluatedItems":false,"anyOf":[)" +
+                        std::string(text).insert(std::min(text.find('\n'), text.size()), "]}"));
   serde::try_connect_json(text);
   return 0;
 }

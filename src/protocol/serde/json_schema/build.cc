@@ -90,6 +90,22 @@ Result<void> read_count(std::size_t& count, const Value& value) {
   return {};
 }
 
+// Up to draft 7, the keywords beside a $ref do not count. A schema that names no draft shows by
+// unevaluatedProperties or unevaluatedItems that it means a later one.
+bool has_only_ref(const Value& schema, Draft draft) {
+  if (schema.find("$ref") == nullptr) return false;
+  if (draft != Draft::kUnnamed) return draft <= Draft::k7;
+  return !schema.find("unevaluatedProperties") && !schema.find("unevaluatedItems");
+}
+
+// The name by which a dynamic reference may leave this schema for an outer one. It is empty for
+// $recursiveAnchor.
+std::optional<std::string_view> dynamic_anchor_of(const Value& schema) {
+  if (const Value* anchor = schema.find("$dynamicAnchor")) return anchor->text;
+  const Value* flag = schema.find("$recursiveAnchor");
+  return flag != nullptr && flag->is_true() ? std::optional<std::string_view>("") : std::nullopt;
+}
+
 struct Resource;
 
 // A text within which $id and $ref are understood.
@@ -116,6 +132,13 @@ struct Link {
   Resource* outer = nullptr;
 };
 
+// $dynamicRef or $recursiveRef.
+struct DynamicLink {
+  Node* from = nullptr;
+  const Value* keyword = nullptr;
+  const Resource* within = nullptr;
+};
+
 class Builder {
  public:
   explicit Builder(NamedSources reachable) {
@@ -129,16 +152,15 @@ class Builder {
   }
 
   Result<Model> run(const Source& source) && {
-    TRY(load(source, ""));
+    const Resource* root = TRY(load(source, ""));
     // Following a link may add more.
     for (std::size_t i = 0; i < links_.size(); ++i) {
       const Link link = links_[i];
       Node* target = TRY(follow(link));
-      target->is_shared = true;
-      link.from->all.push_back(target);
+      connect(*link.from, *target);
       targets_.emplace(link.from, target);
-      model_.targets.push_back(target->number);
     }
+    for (const DynamicLink& link : dynamic_links_) follow_dynamic(link, *root);
     for (const Link& link : links_) TRY(check_chain(link));
     return std::move(model_);
   }
@@ -160,6 +182,12 @@ class Builder {
     Node& part = add_node();
     whole.all.push_back(&part);
     return part;
+  }
+
+  void connect(Node& from, Node& target) {
+    target.is_shared = true;
+    from.all.push_back(&target);
+    model_.targets.push_back(target.number);
   }
 
   void note_unordered(const Value& list) {
@@ -217,6 +245,7 @@ class Builder {
     for (const std::string_view key : {"$anchor", "$dynamicAnchor"}) {
       if (const Value* anchor = schema.find(key)) resource->anchors.emplace(anchor->text, &schema);
     }
+    if (const auto name = dynamic_anchor_of(schema)) ++dynamic_anchors_[*name];
     return resource;
   }
 
@@ -243,7 +272,25 @@ class Builder {
     }
     if (resource == nullptr) return &stand_in(resolve_uri(link.within->uri, name), fragment);
     if (target == nullptr) return refuse("The $ref {} leads nowhere.", cited(link.target));
+    model_.referred.insert(target);
     return in_field(read(*target, *resource), link.target);
+  }
+
+  // It leads to the outermost schema with its anchor on the way there. That is the same on every
+  // way if the root has the anchor, or if only one schema has it.
+  void follow_dynamic(const DynamicLink& link, const Resource& root) {
+    model_.has_dynamic_keywords = true;
+    const bool is_local = link.keyword->text.starts_with('#');
+    const std::string_view name = link.keyword->text.substr(is_local ? 1 : 0);
+    const Value* target = is_local ? find_fragment(*link.within, name) : nullptr;
+    if (target != nullptr && dynamic_anchor_of(*target) == name && dynamic_anchors_[name] > 1) {
+      target = find_fragment(root, name);
+      if (target != nullptr && dynamic_anchor_of(*target) != name) target = nullptr;
+    }
+    const auto known = built_.find(target);
+    if (known == built_.end()) return mark_opaque(*link.from, link.keyword->key);
+    model_.referred.insert(target);
+    connect(*link.from, *known->second.first);
   }
 
   Node& stand_in(const std::string& uri, std::string_view fragment) {
@@ -310,7 +357,7 @@ class Builder {
       mark_opaque(node, "$schema for draft 3");
       return &node;
     }
-    const bool only_ref = schema.find("$ref") && draft != Draft::k2019 && draft != Draft::k2020;
+    const bool only_ref = has_only_ref(schema, draft);
     ++depth_;
     for (const Value& member : schema.items) {
       const std::string_view key = member.key;
@@ -338,7 +385,7 @@ class Builder {
       TRY(expect(value, Kind::kString));
       links_.push_back({.from = &node, .target = value.text, .within = &at});
     } else if (key == "$dynamicRef" || key == "$recursiveRef") {
-      mark_opaque(node, key);
+      dynamic_links_.push_back({.from = &node, .keyword = &value, .within = &at});
     } else if (key == "enum") {
       TRY(expect(value, Kind::kArray));
       read_values(node, value.items);
@@ -396,16 +443,20 @@ class Builder {
     return read_list(part.choices, list, at);
   }
 
-  // Where no other subschema looks at the same value, it means what is left over here.
   Result<void> read_unevaluated(Node& node, const Value& schema, const Value& value, Resource& at) {
     const Node* rest = TRY(read(value, at));
+    const bool of_items = value.key == "unevaluatedItems";
     for (const std::string_view key :
          {"allOf", "anyOf", "oneOf", "if", "$ref", "contains", "dependentSchemas", "dependencies",
           "$dynamicRef", "$recursiveRef"}) {
-      if (schema.find(key) != nullptr && !value.is_true()) mark_opaque(node, value.key);
+      if (schema.find(key) == nullptr) continue;
+      (of_items ? node.unevaluated_items : node.unevaluated_properties) = rest;
+      model_.has_dynamic_keywords = true;
+      return {};
     }
-    const Node*& slot = value.key == "unevaluatedItems" ? node.other_items : node.other_properties;
-    if (node.opaque.empty() && slot == nullptr) slot = rest;
+    // Where no other subschema looks at the same value, it means what is left over here.
+    const Node*& slot = of_items ? node.other_items : node.other_properties;
+    if (slot == nullptr) slot = rest;
     return {};
   }
 
@@ -491,6 +542,8 @@ class Builder {
   std::deque<Resource> resources_;
   std::map<const Value*, std::pair<Node*, Resource*>> built_;
   std::vector<Link> links_;
+  std::vector<DynamicLink> dynamic_links_;
+  std::map<std::string_view, std::size_t> dynamic_anchors_;  // how many schemas have each
   std::map<const Node*, const Node*> targets_;
   std::size_t depth_ = 0;
   std::size_t failed_regexes_ = 0;

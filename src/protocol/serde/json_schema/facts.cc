@@ -25,7 +25,8 @@ bool only_leads_on(const Node& node) {
          !node.unique_items && !node.contains && is_open(node.property_count) &&
          node.required.empty() && node.properties.empty() && node.pattern_properties.empty() &&
          !node.other_properties && !node.property_names && node.dependencies.empty() &&
-         node.choices.empty() && !node.negated && !node.condition && node.missing.empty();
+         node.choices.empty() && !node.negated && !node.condition && node.missing.empty() &&
+         !node.has_unevaluated();
 }
 
 bool bounds_exclude(const Facts& facts) {
@@ -63,6 +64,8 @@ const Facts& FactFinder::combine(std::vector<const Node*> nodes, std::vector<con
     if (node == nullptr || !seen.insert(node).second) continue;
     if (!only_leads_on(*node)) nodes.push_back(node);
     more.insert(more.end(), node->all.begin(), node->all.end());
+    if (!node->has_unevaluated()) continue;
+    more.push_back(rule_for_unevaluated(*node, [](const Node&, const Node&) { return true; }));
   }
   spend(2 + 2 * nodes.size());
   std::vector<const Node*> key = nodes;
@@ -136,6 +139,53 @@ const Node* FactFinder::typed(Types types) {
   Node& node = typed_[types];
   node.types = types;
   return &node;
+}
+
+// The node itself, and the subschemas that it applies to the same value.
+std::vector<const Node*> FactFinder::evaluators_of(const Node& node, const Matches& matches) {
+  std::vector<const Node*> found = {&node};
+  std::set<const Node*> seen = {&node};
+  for (std::size_t i = 0; i < found.size(); ++i) {
+    const Node& whole = *found[i];
+    const auto add = [&](const Node* part, bool always) {
+      if (part == nullptr || !spend(1) || seen.contains(part)) return;
+      if (always || matches(whole, *part)) found.push_back(*seen.insert(part).first);
+    };
+    for (const Node* part : whole.all) add(part, true);
+    for (const Node* part : whole.choices) add(part, false);
+    for (const auto& [name, part] : whole.dependencies) add(part, false);
+    if (whole.condition == nullptr) continue;
+    for (const Node* part : {whole.condition, whole.if_met, whole.if_not_met}) add(part, false);
+  }
+  return found;
+}
+
+const Node* FactFinder::rule_for_unevaluated(const Node& node, const Matches& matches) {
+  const auto [entry, is_new] = rules_for_unevaluated_.try_emplace(evaluators_of(node, matches));
+  Node& rule = entry->second;
+  if (!is_new) return &rule;
+  const Node* any = typed(kAnyType);
+  rule.other_items = node.unevaluated_items;
+  rule.other_properties = node.unevaluated_properties;
+  spend(64);
+  for (const Node* one : entry->first) {
+    if (!spend(4 * one->properties.size() + one->pattern_properties.size() +
+               one->first_items.size()))
+      break;
+    for (const auto& [name, inner] : one->properties) rule.properties.emplace(name, any);
+    for (const auto& [regex, inner] : one->pattern_properties)
+      rule.pattern_properties.emplace_back(regex, any);
+    rule.first_items.resize(std::max(rule.first_items.size(), one->first_items.size()), any);
+    const bool is_inner = one != &node;
+    // An opaque part may evaluate anything.
+    const bool is_opaque = !one->opaque.empty() && matches(*one, *one);
+    if (is_opaque || one->other_properties || (is_inner && one->unevaluated_properties))
+      rule.other_properties = nullptr;
+    if (is_opaque || one->other_items || (is_inner && one->unevaluated_items) ||
+        (one->contains && matches(*one, *one->contains)))
+      rule.other_items = nullptr;
+  }
+  return &rule;
 }
 
 bool FactFinder::exclude(const Facts& one, const Facts& other, std::size_t depth) {

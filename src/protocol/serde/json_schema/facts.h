@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string_view>
@@ -41,6 +42,13 @@ class FactFinder {
   // A node that demands only a type.
   const Node* typed(Types types);
 
+  // Whether to count what `part` evaluates. It is a choice, a branch, a dependent schema or the
+  // "contains" of `whole`, or `whole` itself if that is opaque.
+  using Matches = std::function<bool(const Node& whole, const Node& part)>;
+  // A node that states the `unevaluated_*` of `node` with ordinary keywords. The more parts count,
+  // the less it demands.
+  const Node* rule_for_unevaluated(const Node& node, const Matches& matches);
+
   // True only if no value can meet both.
   bool exclude(const Facts& one, const Facts& other, std::size_t depth = 0);
 
@@ -48,6 +56,7 @@ class FactFinder {
 
  private:
   const Facts& combine(std::vector<const Node*> nodes, std::vector<const Node*> more);
+  std::vector<const Node*> evaluators_of(const Node& node, const Matches& matches);
   void list_values(Facts& facts);
   bool spend(std::size_t steps) { return (steps_ -= static_cast<std::int64_t>(steps)) >= 0; }
 
@@ -55,6 +64,7 @@ class FactFinder {
   Validator validator_;
   std::map<std::vector<const Node*>, Facts> known_;
   std::map<Types, Node> typed_;
+  std::map<std::vector<const Node*>, Node> rules_for_unevaluated_;  // by their evaluators
 };
 
 }  // namespace moldau::serde::json_schema

@@ -131,6 +131,7 @@ class Inclusion {
     }
     if (!reader.choices.empty()) add_all(found, compare_choices(reader, writer));
     compare_conditions(found, reader, writer);
+    if (reader.has_unevaluated() && found.empty()) found = compare_unevaluated(reader, writer);
     found.resize(std::min(found.size(), errors::kReportedMax));
     return found;
   }
@@ -335,6 +336,34 @@ class Inclusion {
     if (!any_fact(writer, decides_alike) && !follows(nullptr, nullptr)) {
       found.push_back(error("The reader's \"if\" may demand more than the writer does."));
     }
+  }
+
+  // The reader counts only on what it evaluates in every value of the writer, and the writer is
+  // taken to evaluate all that it might.
+  Errors compare_unevaluated(const Node& reader, const Facts& writer) {
+    const auto surely = [&](const Node& whole, const Node& part) {
+      if (&part == &whole || &part == whole.contains) return false;
+      if (&part == whole.if_met) return includes(whole.condition, writer);
+      if (&part == whole.if_not_met) return find_.exclude(writer, find_.of({whole.condition}));
+      for (const auto& [name, inner] : whole.dependencies) {
+        if (!verdicts_.spend(1) || inner == &part) return writer.require(name);
+      }
+      return includes(&part, writer);
+    };
+    const auto possibly = [&](const Node& whole, const Node& part) {
+      if (whole.choices.empty()) return true;
+      const auto rules_it_out = [&](const Node* other) {
+        return other != &part && includes(other, writer);
+      };
+      return !find_.exclude(writer, find_.of({&part})) &&
+             !(whole.exactly_one && std::ranges::any_of(whole.choices, rules_it_out));
+    };
+    std::vector<const Node*> rules;
+    for (const Node* fact : writer.nodes) {
+      if (fact->has_unevaluated()) rules.push_back(find_.rule_for_unevaluated(*fact, possibly));
+    }
+    return compare(find_.rule_for_unevaluated(reader, surely),
+                   find_.with(writer, std::move(rules)));
   }
 
   // The first choice that includes the writer, searched from `start` on, and then from the first.

@@ -38,10 +38,11 @@ class JsonSchema final : public Schema {
     source_.document = TRY(json::Document::parse(text, json::Source::kSchema));
     source_.bytes = text.size();
     model_ = TRY(build(source_, reachable));
-    // A writer may have understood such a schema otherwise, and 0.9.0 checked none with a
-    // lookahead.
+    // A writer may have understood such a schema otherwise. 0.9.0 checked no lookahead, and 0.21.0
+    // no dynamic keyword.
     checks_stored_ =
-        model_.unchecked.empty() && std::ranges::none_of(model_.regexes, [](const auto& one) {
+        model_.unchecked.empty() && !model_.has_dynamic_keywords &&
+        std::ranges::none_of(model_.regexes, [](const auto& one) {
           const std::optional<CompiledRegex>& compiled = one.second.compiled;
           return compiled && std::holds_alternative<LookaheadPattern>(compiled->program);
         });
@@ -60,8 +61,9 @@ class JsonSchema final : public Schema {
   }
 
   std::size_t heap_bytes() const override {
-    std::size_t bytes = sizeof(*this) + source_.document.heap_bytes() +
-                        model_.unordered.size() * base::map_entry_bytes<Unordered>();
+    std::size_t bytes =
+        sizeof(*this) + source_.document.heap_bytes() +
+        (model_.unordered.size() + model_.referred.size()) * base::map_entry_bytes<Unordered>();
     for (const auto& [text, regex] : model_.regexes) {
       bytes += sizeof(regex) + (regex.compiled ? regex.compiled->heap_bytes : 0);
     }
@@ -74,9 +76,12 @@ class JsonSchema final : public Schema {
   std::vector<Error> cannot_read(const Schema& writer, Steps& left) const override {
     const Model& other = static_cast<const JsonSchema&>(writer).model_;
     // It also holds for keywords that cannot be compared.
-    const auto content = [](const Source* one) { return identity_of(one->document.root()); };
+    const auto has_same_rules = [&](const Source* own, const Source* theirs) {
+      return without_annotations(own->document.root(), model_) ==
+             without_annotations(theirs->document.root(), other);
+    };
     if (model_.targets == other.targets &&
-        std::ranges::equal(model_.sources, other.sources, {}, content, content)) {
+        std::ranges::equal(model_.sources, other.sources, has_same_rules)) {
       return {};
     }
     return internal::within(left, kComparisonStepsMax, [&](Steps& steps) {

@@ -89,7 +89,6 @@ TEST(JsonSchema, ValidatesExactlyOrSaysThatItCannot) {
       {"{'pattern':'^(a+)+$'}", "'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa!'",
        "does not match"},
       {"{'pattern':'a)|(b'}", "'a'", "cannot check"},
-      {"{'allOf':[{}],'unevaluatedProperties':false}", "{}", "unevaluatedProperties"},
       {"{'unevaluatedProperties':false}", "{'a':1}", "a: The schema has no such property"},
       {"{'$schema':'http://json-schema.org/draft-04/schema#','const':1}", "2", "does not list"},
       {"{'prefixItems':[{'type':'null'}],'items':false}", "[null,1]", "[1]: The schema allows no"},
@@ -101,6 +100,66 @@ TEST(JsonSchema, ValidatesExactlyOrSaysThatItCannot) {
   };
   for (const Case& one : cases) {
     EXPECT_TRUE(says(why_invalid(schema(one.schema), one.other), one.part)) << one.schema;
+  }
+}
+
+TEST(JsonSchema, EvaluatesOnlyWhatAMatchingSubschemaNames) {
+  constexpr std::string_view kA = "a: The schema has no such property";
+  const Case cases[] = {
+      {"'allOf':[{'properties':{'a':{}}}],'properties':{'b':{}}", "{'a':1,'b':1}", ""},
+      {"'allOf':[{'patternProperties':{'^b':{}}}]", "{'b':1,'a':1}", kA},
+      {"'allOf':[{'additionalProperties':true}]", "{'a':1}", ""},
+      {"'allOf':[{'allOf':[{}],'unevaluatedProperties':true}]", "{'a':1}", ""},
+      {"'properties':{'a':{}},'allOf':[{'anyOf':[{}],'unevaluatedProperties':false}]", "{'a':1}",
+       kA},
+      {"'allOf':[{'properties':{'b':{'properties':{'a':{}}}}}]", "{'a':1,'b':{'a':1}}", kA},
+      {"'anyOf':[{'properties':{'a':{}}},{'properties':{'b':{}}}]", "{'a':1,'b':1}", ""},
+      {"'anyOf':[{'properties':{'a':{},'b':false}},{'properties':{'b':{}}}]", "{'a':1,'b':1}", kA},
+      {"'oneOf':[{'properties':{'a':{}},'allOf':[false]},{}]", "{'a':1}", kA},
+      {"'allOf':[{'not':{'not':{'properties':{'a':{}}}}}]", "{'a':1}", kA},
+      {"'if':{'properties':{'a':{'const':1}}}", "{'a':1}", ""},
+      {"'if':{'properties':{'a':{'const':1}}},'then':{'properties':{'a':{}}}", "{'a':2}", kA},
+      {"'if':false,'else':{'properties':{'a':{}}}", "{'a':2}", ""},
+      {"'dependentSchemas':{'b':{'properties':{'a':{},'b':{}}}}", "{'a':1,'b':1}", ""},
+      {"'dependentSchemas':{'b':{'properties':{'a':{},'b':{}}}}", "{'a':1}", kA},
+      {"'$ref':'#/$defs/x','$defs':{'x':{'properties':{'b':{}}}}", "{'b':1,'a':1}", kA},
+      {"'anyOf':[{},{'properties':{'a':{'pattern':'(?<!a)'}}}]", "{'a':'x'}", "cannot check"},
+      {"'allOf':[{'prefixItems':[{}]}]", "[1]", ""},
+      {"'allOf':[{'prefixItems':[{}]}]", "[1,2]", "[1]: The schema allows no"},
+      {"'contains':{'const':2},'prefixItems':[{}]", "[1,2,2]", ""},
+      {"'contains':{'const':2},'prefixItems':[{}]", "[1,2,3]", "[2]: The schema allows no"},
+  };
+  for (const Case& one : cases) {
+    const SchemaPtr closed = schema(
+        fmt::format("{{'unevaluatedProperties':false,'unevaluatedItems':false,{}}}", one.schema));
+    EXPECT_TRUE(says(why_invalid(closed, one.other), one.part)) << one.schema << one.other;
+  }
+}
+
+TEST(JsonSchema, ARememberedSubschemaStillEvaluates) {
+  const SchemaPtr twice =
+      schema("{'$defs':{'x':{'properties':{'a':{}},'allOf':[" + times(30, "{},") +
+             "{}]}},"
+             "'allOf':[{'$ref':'#/$defs/x'},{'$ref':'#/$defs/x','unevaluatedProperties':false}]}");
+  EXPECT_EQ(why_invalid(twice, "{'a':1}"), "");
+  // 0.21.0 let such a record be written.
+  std::string out;
+  EXPECT_TRUE(twice->to_json(base::as_bytes(R"({"b":1})"), out));
+}
+
+TEST(JsonSchema, ADynamicReferenceLeadsToTheOutermostAnchor) {
+  for (const auto& [anchor, link] : {std::pair("'$dynamicAnchor':'n'", "'$dynamicRef':'#n'"),
+                                     std::pair("'$recursiveAnchor':true", "'$recursiveRef':'#'")}) {
+    const SchemaPtr tree =
+        schema(fmt::format("{{{},'properties':{{'kids':{{'items':{{{}}}}}}}}}", anchor, link));
+    const SchemaPtr closed =
+        schema(fmt::format("{{{},'$ref':'tree','unevaluatedProperties':false}}", anchor),
+               {{"tree", tree}});
+    EXPECT_EQ(why_invalid(tree, "{'kids':[{'a':1}]}"), "");
+    EXPECT_EQ(why_invalid(closed, "{'kids':[{'kids':[]}]}"), "");
+    EXPECT_TRUE(says(why_invalid(closed, "{'kids':[{'a':1}]}"), "kids[0].a: "));
+    const SchemaPtr inside = schema("{'items':{'$ref':'closed'}}", {{"closed", closed}});
+    EXPECT_TRUE(says(why_invalid(inside, "[{'kids':[{}]}]"), "cannot check"));
   }
 }
 
@@ -252,6 +311,43 @@ TEST(JsonSchema, KnowsOpenClosedAndPartlyOpenContentModels) {
       {"{'dependencies':{'a':['b','c']}}", "{'dependencies':{'a':['b']}}", "a: With this property"},
       {"{'items':[{},{'type':'null'}]}", "{'items':[{}],'additionalItems':false}", ""},
       {"{'items':[{},{'type':'null'}]}", "{'items':[{}]}", "[1]: "},
+  };
+  for (const Case& one : cases) {
+    EXPECT_TRUE(says(verdict(schema(one.schema), schema(one.other)), one.part)) << one.schema;
+  }
+}
+
+TEST(JsonSchema, ComparesSchemasThatUnevaluatedPropertiesCloses) {
+  const auto order = [](std::string_view common, std::string_view card) {
+    return schema(fmt::format(
+        "{{'type':'object','allOf':[{{'properties':{{'id':{{}}{}}}}}],'required':['k'],'oneOf':["
+        "{{'properties':{{'k':{{'const':1}},'iban':{{}}}}}},{{'properties':{{'k':{{'const':2}}{}}}}"
+        "}],"
+        "'unevaluatedProperties':false}}",
+        common, card));
+  };
+  const SchemaPtr old = order("", "");
+  for (const SchemaPtr& wider :
+       {order(",'a':{'type':'string'}", ""), order("", ",'a':{'type':'string'}")}) {
+    EXPECT_EQ(verdict(wider, old), "");
+    EXPECT_TRUE(says(verdict(old, wider), "a: The writer has this property"));
+  }
+  const SchemaPtr pair = schema("{'allOf':[{'prefixItems':[{},{}]}],'unevaluatedItems':false}");
+  EXPECT_EQ(verdict(pair, schema("{'allOf':[{'prefixItems':[{}]}],'unevaluatedItems':false}")), "");
+  EXPECT_NE(verdict(pair, schema("{'contains':{},'unevaluatedItems':false}")), "");
+  EXPECT_NE(verdict(schema("{'allOf':[{}],'unevaluatedProperties':false}"), schema("{}")), "");
+}
+
+TEST(JsonSchema, AnnotationsAloneNeverBreakCompatibility) {
+  const Case cases[] = {
+      {"{'$dynamicRef':'a#b','description':'x'}", "{'$dynamicRef':'a#b','x-owner':{'a':1}}", ""},
+      {"{'$schema':'draft-03','properties':{'a':{'title':'x'}}}",
+       "{'$schema':'draft-03','properties':{'a':{}}}", ""},
+      {"{'$dynamicRef':'a#b','properties':{'title':false}}",
+       "{'$dynamicRef':'a#b','properties':{'title':true}}", "no change can be proved"},
+      {"{'const':{'title':'a'}}", "{'const':{'title':'b'}}", "The writer allows"},
+      {"{'$ref':'#/x/y','x':{'y':{'type':'null'}}}", "{'$ref':'#/x/y','x':{'y':{}}}",
+       "The writer allows"},
   };
   for (const Case& one : cases) {
     EXPECT_TRUE(says(verdict(schema(one.schema), schema(one.other)), one.part)) << one.schema;

@@ -139,6 +139,14 @@ struct Node {
   const Node* if_met = nullptr;
   const Node* if_not_met = nullptr;
 
+  // For what neither this node nor a matching subschema of the same value has evaluated. Without
+  // such subschemas, the keywords become `other_items` and `other_properties` instead.
+  const Node* unevaluated_items = nullptr;
+  const Node* unevaluated_properties = nullptr;
+
+  [[nodiscard]] bool has_unevaluated() const {
+    return unevaluated_items != nullptr || unevaluated_properties != nullptr;
+  }
   [[nodiscard]] const Node* item(std::size_t index) const {
     return index < first_items.size() ? first_items[index] : other_items;
   }
@@ -156,18 +164,23 @@ struct Model {
   std::map<std::string_view, Regex> regexes;
   std::size_t instructions = 0;  // of the regexes
   std::vector<const Source*> sources;
-  std::vector<std::uint32_t> targets;  // of each $ref
+  std::vector<std::uint32_t> targets;     // of each $ref
+  std::set<const json::Value*> referred;  // the subschemas that those lead to
   std::set<std::string> missing_targets;
   std::vector<std::string> missing;  // the documents of those
   std::vector<Error> unchecked;
   Unordered unordered;
   bool has_connect_types = false;
+  // It has a keyword that depends on other subschemas: $dynamicRef, or a node's `unevaluated_*`.
+  bool has_dynamic_keywords = false;
 };
 
 using NamedSources = std::span<const std::pair<std::string_view, const Source*>>;
 
 // `reachable` has the references of references too.
 [[nodiscard]] Result<Model> build(const Source& source, NamedSources reachable);
+// Equal for two of a model's documents that differ only in annotations.
+[[nodiscard]] std::string without_annotations(const json::Value& root, const Model& model);
 [[nodiscard]] std::vector<Error> differences(const Node& reader, const Node& writer, Steps& steps);
 
 }  // namespace moldau::serde::json_schema

@@ -87,7 +87,9 @@ Validator::Fit Validator::matches(const Regex& regex, std::string_view text) {
 Validator::Fit Validator::trial(const Node& node, const json::Value& value) {
   const bool was_in_trial = std::exchange(in_trial_, true);
   const std::size_t doubts = doubts_;
+  const std::size_t evaluated = evaluated_.size();
   const bool ok = fits(&node, value);
+  if (!ok) evaluated_.resize(evaluated);
   in_trial_ = was_in_trial;
   const bool is_sure = std::exchange(doubts_, doubts) == doubts;
   if (!ok) return Fit::kNo;
@@ -97,6 +99,10 @@ Validator::Fit Validator::trial(const Node& node, const json::Value& value) {
 bool Validator::may_hold(Fit fit) {
   if (fit == Fit::kPerhaps) ++doubts_;
   return fit != Fit::kNo;
+}
+
+void Validator::note_evaluated(const json::Value& value, std::size_t index) {
+  if (tracked_ == &value) evaluated_.push_back(static_cast<std::uint32_t>(index));
 }
 
 bool Validator::fits(const Node* node, const json::Value& value) {
@@ -110,14 +116,20 @@ bool Validator::fits(const Node* node, const json::Value& value) {
   if (depth_ == kVisitDepthMax) {
     return give_up(error("Subschemas lead to each other more than {} deep.", kVisitDepthMax));
   }
-  // Below a shared node that fails for good, the error is wanted.
+  // Below a shared node that fails for good, the error is wanted. Of one that fits a tracked value,
+  // the evaluated members are.
   if (node->is_shared) {
     const auto known = known_.find({node, &value});
-    if (known != known_.end() && (known->second || in_trial_)) return known->second;
+    if (known != known_.end() && (known->second ? tracked_ != &value : in_trial_))
+      return known->second;
   }
   const std::int64_t before = steps_;
   ++depth_;
-  const bool ok = fits_anew(*node, value);
+  const Node* rest =
+      value.is(json::Kind::kObject) ? node->unevaluated_properties : node->unevaluated_items;
+  const bool ok = rest == nullptr || value.items.empty()
+                      ? fits_anew(*node, value)
+                      : fits_with_unevaluated(*node, *rest, value);
   --depth_;
   constexpr std::int64_t kWorthRemembering = 16;
   if (node->is_shared && !gave_up_ && doubts_ == doubts && before - steps_ > kWorthRemembering) {
@@ -153,7 +165,9 @@ bool Validator::fits_anew(const Node& node, const json::Value& value) {
     if (!fits(part, value)) return false;
   }
   if (!node.choices.empty() && !fits_choices(node, value)) return false;
+  const std::size_t evaluated = evaluated_.size();
   const Fit negated = node.negated == nullptr ? Fit::kNo : trial(*node.negated, value);
+  evaluated_.resize(evaluated);
   if (negated == Fit::kYes) {
     return fail([] { return error("The value fits the schema under \"not\"."); });
   }
@@ -162,6 +176,30 @@ bool Validator::fits_anew(const Node& node, const json::Value& value) {
   const Fit met = trial(*node.condition, value);
   if (met == Fit::kPerhaps) return may_hold(met);
   return fits(met == Fit::kYes ? node.if_met : node.if_not_met, value);
+}
+
+bool Validator::fits_with_unevaluated(const Node& node, const Node& rest,
+                                      const json::Value& value) {
+  const json::Value* outer = std::exchange(tracked_, &value);
+  const std::size_t begin = evaluated_.size();
+  const std::size_t doubts = doubts_;
+  const bool ok = fits_anew(node, value) && spend(value.items.size());
+  tracked_ = outer;
+  std::vector<bool> is_evaluated(ok ? value.items.size() : 0);
+  for (std::size_t i = begin; ok && i < evaluated_.size(); ++i) is_evaluated[evaluated_[i]] = true;
+  evaluated_.resize(begin);
+  // A part that cannot be checked may have evaluated any member.
+  if (!ok || doubts_ != doubts) return ok;
+  const bool is_object = value.is(json::Kind::kObject);
+  for (std::size_t i = 0; i < value.items.size(); ++i) {
+    const json::Value& member = value.items[i];
+    note_evaluated(value, i);
+    if (is_evaluated[i] || (is_object ? fits_other_property(rest, member) : fits(&rest, member)))
+      continue;
+    if (!in_trial_) is_object ? in_field(error_, member.key) : in_item(error_, i);
+    return false;
+  }
+  return true;
 }
 
 bool Validator::fits_count(Range range, std::size_t count, std::string_view what) {
@@ -213,6 +251,7 @@ bool Validator::fits_array(const Node& node, const json::Value& value) {
     }
     const Fit fit = node.contains == nullptr ? Fit::kNo : trial(*node.contains, item);
     if (may_hold(fit)) ++contained;
+    if (node.item(i) != nullptr || fit != Fit::kNo) note_evaluated(value, i);
     if (fit == Fit::kPerhaps) is_counted = false;
   }
   return node.contains == nullptr || !is_counted ||
@@ -232,8 +271,8 @@ bool Validator::fits_object(const Node& node, const json::Value& value) {
   }
   const bool has_rules = !node.properties.empty() || !node.pattern_properties.empty() ||
                          node.other_properties != nullptr || node.property_names != nullptr;
-  for (const json::Value& member : has_rules ? value.items : value.items.first(0)) {
-    if (!fits_property(node, member)) return failed_at(member.key);
+  for (std::size_t i = 0; has_rules && i < value.items.size(); ++i) {
+    if (!fits_property(node, value, i)) return failed_at(value.items[i].key);
   }
   return std::ranges::all_of(node.dependencies, [&](const auto& dependency) {
     return spend(1 + dependency.first.size() / 32) &&
@@ -241,7 +280,8 @@ bool Validator::fits_object(const Node& node, const json::Value& value) {
   });
 }
 
-bool Validator::fits_property(const Node& node, const json::Value& member) {
+bool Validator::fits_property(const Node& node, const json::Value& object, std::size_t index) {
+  const json::Value& member = object.items[index];
   if (!spend(1 + member.key.size() / 32)) return false;
   if (node.property_names != nullptr) {
     // The name has no lasting address to be remembered by.
@@ -261,13 +301,20 @@ bool Validator::fits_property(const Node& node, const json::Value& member) {
     if (applies == Fit::kYes && !fits(inner, member)) return false;
     is_known = true;
   }
-  if (is_known || node.other_properties == nullptr) return true;
-  if (node.other_properties->types != 0) return fits(node.other_properties, member);
+  if (!is_known && node.other_properties == nullptr) return true;
+  note_evaluated(object, index);
+  return is_known || fits_other_property(*node.other_properties, member);
+}
+
+bool Validator::fits_other_property(const Node& rest, const json::Value& member) {
+  if (rest.types != 0) return fits(&rest, member);
   return fail([] { return error("The schema has no such property, and allows no others."); });
 }
 
 bool Validator::fits_choices(const Node& node, const json::Value& value) {
-  const std::size_t decisive = node.exactly_one ? 2 : 1;
+  std::size_t decisive =
+      tracked_ == &value ? SIZE_MAX : 1;  // each choice that fits may evaluate more
+  if (node.exactly_one) decisive = 2;
   std::size_t fitting = 0;
   bool is_counted = true;
   for (const Node* choice : node.choices) {
@@ -277,7 +324,8 @@ bool Validator::fits_choices(const Node& node, const json::Value& value) {
     if (fit == Fit::kYes && ++fitting == decisive) break;
   }
   if (fitting < decisive && !is_counted) return may_hold(Fit::kPerhaps);
-  if (fitting == 1 || in_trial_) return fitting == 1;
+  if (fitting == 1 || (fitting > 1 && !node.exactly_one)) return true;
+  if (in_trial_) return false;
   if (fitting > 1)
     return fail([] { return error("The value fits more than one choice of oneOf."); });
   // If only one choice has the value's type, its error says more.

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "serde/json_schema/model.h"
 
@@ -39,11 +40,13 @@ class Validator {
   // These return false after they have set the error, which a trial leaves out.
   bool fits(const Node* node, const json::Value& value);
   bool fits_anew(const Node& node, const json::Value& value);
+  bool fits_with_unevaluated(const Node& node, const Node& rest, const json::Value& value);
   bool fits_number(const Node& node, const json::Value& value);
   bool fits_string(const Node& node, const json::Value& value);
   bool fits_array(const Node& node, const json::Value& value);
   bool fits_object(const Node& node, const json::Value& value);
-  bool fits_property(const Node& node, const json::Value& member);
+  bool fits_property(const Node& node, const json::Value& object, std::size_t index);
+  bool fits_other_property(const Node& rest, const json::Value& member);
   bool fits_choices(const Node& node, const json::Value& value);
   bool fits_count(Range range, std::size_t count, std::string_view what);
   bool spend(std::size_t steps);
@@ -55,6 +58,7 @@ class Validator {
   Fit matches(const Regex& regex, std::string_view text);
   // False for kNo. Counts kPerhaps as a doubt.
   bool may_hold(Fit fit);
+  void note_evaluated(const json::Value& value, std::size_t index);
 
   std::int64_t& steps_;
   Decimals decimals_;
@@ -64,6 +68,10 @@ class Validator {
   std::string_view unchecked_;    // the last that was met
   std::optional<Error> gave_up_;  // overrides every verdict
   Error error_;
+  // The innermost value for which a node with `unevaluated_*` is being checked, and the indexes of
+  // its evaluated members. It is a stack: a subschema that fails takes its entries off again.
+  const json::Value* tracked_ = nullptr;
+  std::vector<std::uint32_t> evaluated_;
   // Of shared nodes, which would else be tried once for each way that leads to them.
   std::map<std::pair<const Node*, const json::Value*>, bool> known_;
 };
