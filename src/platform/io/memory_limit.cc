@@ -13,9 +13,12 @@ std::optional<std::int64_t> memory_limit(const std::string& root,
   // cgroup v1 writes "no limit" as a number near 2^63.
   constexpr std::int64_t kNoLimitFrom = std::int64_t{1} << 60;
   std::int64_t smallest = kNoLimitFrom;
-  const auto read = [&](const std::string& folder, const char* file) {
+  // The number follows `label`, which is empty if the file has nothing else.
+  const auto read = [&](const std::string& folder, const char* file, std::string_view label = {}) {
     const std::string text = internal::file_text(root + folder + file);
-    const std::int64_t bytes = base::leading_integer(text).value_or(0);
+    const std::size_t at = text.find(label);
+    if (at == std::string::npos) return;
+    const std::int64_t bytes = base::leading_integer(text.substr(at + label.size())).value_or(0);
     if (bytes > 0) smallest = std::min(smallest, bytes);
   };
   const auto folders = internal::cgroup_folders(proc_self_cgroup, "memory");
@@ -23,7 +26,11 @@ std::optional<std::int64_t> memory_limit(const std::string& root,
     read(folder, "/memory.max");
     read(folder, "/memory.high");
   }
-  for (const std::string& folder : folders.v1) read(folder, "/memory.limit_in_bytes");
+  for (const std::string& folder : folders.v1) {
+    read(folder, "/memory.limit_in_bytes");
+    // The limit of a parent that the container cannot see, such as a task's on Fargate.
+    read(folder, "/memory.stat", "hierarchical_memory_limit ");
+  }
   return smallest < kNoLimitFrom ? std::optional(smallest) : std::nullopt;
 }
 

@@ -86,6 +86,18 @@ TEST(MemoryLimit, IsTheSmallestOfTheCgroupsAbove) {
   EXPECT_EQ(memory_limit(root.path(), kProc), 100'000'000);
 }
 
+TEST(MemoryLimit, OfAHiddenParentCountsInV1) {
+  const TemporaryFolder root;
+  constexpr std::string_view kProc = "5:memory:/ecs/task/box\n";
+  write(root, "sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n");
+  write(root, "sys/fs/cgroup/memory/memory.stat",
+        "cache 4096\nhierarchical_memory_limit 9223372036854771712\ntotal_rss 8192\n");
+  EXPECT_EQ(memory_limit(root.path(), kProc), std::nullopt);
+  write(root, "sys/fs/cgroup/memory/memory.stat",
+        "cache 4096\nhierarchical_memory_limit 536870912\nhierarchical_memsw_limit 1073741824\n");
+  EXPECT_EQ(memory_limit(root.path(), kProc), 536'870'912);
+}
+
 TEST(Cores, TheQuotaOfV1Counts) {
   constexpr std::string_view kProc = "4:cpu,cpuacct:/box\n";
   const TemporaryFolder root;
