@@ -143,7 +143,11 @@ def progress(client):
         os.close(terminal)
         command.communicate(b"x\n" * 60, timeout=COMMAND_SECONDS_MAX)
         expect(command.returncode == 0, "it failed")
-    text = os.read(screen, 4000)
+    # One read may have only a part, since the kernel passes a terminal's bytes on in its own time.
+    text = b""
+    with contextlib.suppress(OSError):  # That is how the other side's end is told.
+        while True:
+            text += os.read(screen, 4096)
     os.close(screen)
     expect(b" records, " in text and b"60 records (60 B) delivered" in text, f"{text}")
 
