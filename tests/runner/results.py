@@ -74,4 +74,6 @@ def excerpt(text):
                 for number in range(max(0, at - before), min(len(lines), at + after + 1))}
         if near:
             return [lines[number][:300] for number in sorted(near)[:EXCERPT_LINES]]
-    return [line[:300] for line in lines if not line.startswith("     ")][-EXCERPT_LINES:]
+    # The lines of the tests that have passed would push the failure out.
+    return [line[:300] for line in lines
+            if not line.startswith(("     ", "ok "))][-EXCERPT_LINES:]

@@ -74,7 +74,8 @@ class Runs(unittest.TestCase):
 
     def test_counts_add_up(self):
         self.expect("5 passed, 1 failed, 2 skipped", job("a", "echo 3 passed, 0 failed, 2 skipped"),
-                    job("b", "echo the cause; false"), job("c", "echo 2 passed, 0 failed"))
+                    job("b", "echo the cause; yes ok passed | head -n 50; false"),
+                    job("c", "echo 2 passed, 0 failed"))
         self.assertIn("the cause", self.output.rpartition("FAIL made/b")[2])
         self.assertEqual(self.output.splitlines()[-2], "FAILED: made/b")
 
