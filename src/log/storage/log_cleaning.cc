@@ -7,6 +7,7 @@
 #include "rt/call.h"
 #include "rt/sleep.h"
 #include "storage/internal/cleaner/cleaning.h"
+#include "storage/internal/cleaner/tombstone_search.h"
 #include "storage/internal/log/tier_state.h"
 #include "storage/internal/recovery/log_mending.h"
 #include "storage/log.h"
@@ -35,6 +36,27 @@ bool is_being_copied(const internal::LogState& log) {
   return log.tier != nullptr && log.tier->holds_compaction;
 }
 
+bool is_busy(const internal::LogState& log) {
+  return log.failed() || log.closing() || log.changing_past() || log.cleaning ||
+         log.move != nullptr || is_being_copied(log);
+}
+
+// The log is prepared.
+rt::Task<Result<internal::DirtyRange>> look_at(internal::LogState& log) {
+  const base::Timestamp search_at = CO_TRY(co_await internal::search_tombstones(log));
+  const base::Timestamp roll_at = CO_TRY(co_await internal::roll_deadline(log));
+  // Somebody may have begun to work on the log during the search.
+  if (is_busy(log)) co_return internal::DirtyRange{.changes_at = base::Timestamp(0)};
+  const base::Timestamp now = log.store->loop->wall_now();
+  // The new segment is in memory only, so the log stays there. One that takes no appends now is
+  // rolled at the next look.
+  if (now > roll_at && !log.committer->space().full() && log.log->roll()) log.wanted = true;
+  internal::DirtyRange range = CO_TRY(co_await internal::find_dirty(log));
+  range.searching = search_at <= now;
+  range.changes_at = std::min({range.changes_at, search_at, roll_at});
+  co_return range;
+}
+
 struct DirtyTotals {
   std::uint64_t bytes = 0;
   std::optional<base::Timestamp> oldest;
@@ -55,24 +77,23 @@ struct DirtyTotals {
 rt::Task<Result<internal::DirtyRange>> Log::find_dirty() {
   internal::LogState& log = *state_;
   const internal::DirtyRange none;
-  if (log.failed() || log.closing() || log.changing_past() || log.cleaning) co_return none;
-  if (log.move != nullptr || is_being_copied(log)) co_return none;
+  if (is_busy(log)) co_return none;
   const base::Timestamp now = log.store->loop->wall_now();
   const bool loads = !log.prepared;
   if (loads && (!log.directory_exists || !log.store->loop->time_bounds().is_known()))
     co_return none;
-  if (loads && now < log.cleaning_due) co_return log.last_look == nullptr ? none : *log.last_look;
+  // A search that could not go on is no reason to load the log.
+  const bool awaits_turn =
+      log.last_look != nullptr && log.last_look->searching && log.store->search_bytes_left == 0;
+  if (loads && (now < log.cleaning_due || awaits_turn)) {
+    co_return log.last_look == nullptr ? none : *log.last_look;
+  }
   const internal::UseOfLog use(log);
   CO_TRY(co_await load_unless_prepared());
-  const base::Timestamp roll_at = internal::roll_deadline(log);
-  // The new segment is in memory only, so the log stays there. One that takes no appends now is
-  // rolled at the next look.
-  if (now > roll_at && !log.committer->space().full() && roll()) log.wanted = true;
-  auto range = co_await internal::find_dirty(log);
+  auto range = co_await look_at(log);
   if (!loads) co_return range;
   if (range) range->segments.clear();
-  log.cleaning_due =
-      std::min({now + kIdleLookMs, roll_at, range ? range->changes_at : none.changes_at});
+  log.cleaning_due = std::min(now + kIdleLookMs, range ? range->changes_at : none.changes_at);
   log.last_look = std::make_shared<const internal::DirtyRange>(range.value_or(none));
   let_go();
   co_return range;
@@ -82,6 +103,7 @@ rt::Task<std::optional<internal::DirtyLog>> LogStore::find_dirtiest() {
   std::optional<internal::DirtyLog> dirtiest;
   DirtyTotals totals;
   std::size_t looked_at = 0;
+  state_->search_bytes_left = internal::kSearchedBytesInPassMax;
   // Logs may come and go while one is looked at: walk by key.
   auto at = state_->logs.begin();
   while (at != state_->logs.end() && !state_->cleaning.stop_requested()) {

@@ -14,6 +14,8 @@
 
 namespace moldau::storage {
 
+class TombstoneJudge;
+
 // moldau.log.sync: what "durable" means for a log.
 enum class LogSync : std::uint8_t {
   kAck,  // on disk before it counts
@@ -51,6 +53,7 @@ struct LogOptions {
   base::Milliseconds64 max_compaction_lag{INT64_MAX};
   base::Milliseconds64 delete_retention{86'400'000};  // of tombstones
   base::Offset tombstones_kept_from{INT64_MAX};       // other regions may still need those
+  TombstoneJudge* tombstone_judge = nullptr;          // of the log's loop; null if nobody is asked
   // Of a mirror: a failover undoes the commits from `cut_end` on, so their records are not stable.
   // None of those records lies below `cut_stable`.
   base::Offset cut_end{INT64_MAX};

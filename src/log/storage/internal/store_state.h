@@ -194,6 +194,7 @@ struct StoreState {
   LogStoreStats stats;
   rt::StopSource cleaning;                      // ends compaction
   std::optional<base::Timestamp> oldest_dirty;  // as compaction last saw it
+  std::uint64_t search_bytes_left = 0;          // in this pass of the cleaner: tombstone_search.h
   rt::Semaphore opening;
   rt::Semaphore settling;
   rt::Semaphore closing;

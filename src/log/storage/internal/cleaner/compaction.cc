@@ -65,6 +65,7 @@ Result<bool> Compaction::add_batch(const record::BatchView& batch) {
       if (!more) return error(more.error());
       if (!*more) break;
       if (!record.key.has_value() || record.offset < rules_.first_dirty) continue;
+      if (record.offset >= rules_.untouched_from) break;
       full_ = !keys_->put(*record.key, record.offset);
       if (full_) return txns_.awaits_marker();
       reach(record.offset + 1);
@@ -84,17 +85,13 @@ class CompactedRecords final : public record::RecordChoice {
 
   bool keep(const record::RecordView& record) override {
     if (keep_none_) return false;
-    if (header_->attributes.control() || record.offset >= compaction_->end_) return true;
-    if (!record.key.has_value() || record.offset < compaction_->rules_.emptied_below) return false;
-    const auto newest = compaction_->keys_->find(*record.key);
-    if (newest.has_value() && record.offset < *newest) return false;
-    if (base::planted(base::PlantedBug::kTombstonesGoAtOnce) && !record.value.has_value())
-      return false;
-    if (record.offset >= compaction_->rules_.tombstones_kept_from &&
-        !base::planted(base::PlantedBug::kTombstonesNotHeld)) {
-      return true;
+    if (header_->attributes.control()) return true;
+    if (record.offset < compaction_->end_) {
+      if (record.offset < compaction_->rules_.emptied_below) return false;
+      const auto newest = record.key ? compaction_->keys_->find(*record.key) : std::nullopt;
+      if (newest.has_value() && record.offset < *newest) return false;
     }
-    return record.value.has_value() || !compaction_->purges(*header_, record.offset);
+    return !is_tombstone(record) || compaction_->keeps_tombstone(*header_, record.offset);
   }
 
  private:
@@ -103,11 +100,48 @@ class CompactedRecords final : public record::RecordChoice {
   bool keep_none_;
 };
 
-bool Compaction::purges(const record::BatchHeader& header, base::Offset offset) {
+bool Compaction::has_expired(const record::BatchHeader& header, base::Offset offset) const {
   const auto horizon = header.delete_horizon();
-  if (!horizon.has_value() || rules_.now < *horizon || offset >= purge_limit_) return false;
+  return horizon.has_value() && rules_.now >= *horizon && offset < purge_limit_;
+}
+
+bool Compaction::purges(const record::BatchHeader& header, base::Offset offset) {
+  if (!has_expired(header, offset)) return false;
   purged_ = offset + 1;
   return true;
+}
+
+bool Compaction::keeps_tombstone(const record::BatchHeader& header, base::Offset offset) {
+  const bool spared = std::ranges::binary_search(spared_, offset);
+  if (offset < end_) {
+    if (base::planted(base::PlantedBug::kTombstonesGoAtOnce)) return false;
+    const bool held = offset >= rules_.tombstones_kept_from &&
+                      !base::planted(base::PlantedBug::kTombstonesNotHeld);
+    if (!held && !spared && purges(header, offset)) return false;
+  }
+  const base::Timestamp horizon = header.delete_horizon().value_or(rules_.delete_horizon);
+  add_to(kept_, Tombstone{.offset = offset, .horizon = spared ? spared_until_ : horizon});
+  return true;
+}
+
+Result<ExpiredTombstones> Compaction::expired_in(const base::SharedBytes& batches) {
+  ExpiredTombstones expired;
+  TRY(for_each_batch(batches, [&](const record::BatchView& batch) -> Result<bool> {
+    const record::BatchHeader& header = batch.header();
+    if (header.attributes.control() || !has_expired(header, header.base_offset)) return true;
+    auto reader =
+        record::OutlineReader::open(batch, contexts_, record::OutlineReader::Keys::kWanted);
+    if (!reader) return error(reader.error());
+    for (record::RecordView record;;) {
+      const auto more = reader->next(record);
+      if (!more) return error(more.error());
+      if (!*more) return true;
+      if (!is_tombstone(record) || record.offset >= rules_.tombstones_kept_from) continue;
+      expired.offsets.push_back(record.offset);
+      expired.keys.push_back(base::SharedBytes::copy_of(*record.key));
+    }
+  }));
+  return expired;
 }
 
 bool Compaction::may_come_again(const record::BatchHeader& header) const {
@@ -141,9 +175,12 @@ Result<void> Compaction::clean_batch(const record::BatchView& batch, CleanedBatc
                                      base::ByteBuffer& out) {
   const record::BatchHeader& header = batch.header();
   const bool control = header.attributes.control();
-  const bool spent = control ? txns_.is_spent_marker(batch) : txns_.is_aborted(header);
+  const bool over = control ? txns_.is_spent_marker(batch) : txns_.is_aborted(header);
+  const bool untouched = header.base_offset >= rules_.untouched_from;
+  const bool spent = over && !untouched;
   const bool no_records = spent && (!control || purges(header, header.base_offset));
-  const bool keep_empty = may_come_again(header) || header.next_offset() == rules_.high_watermark ||
+  const bool keep_empty = untouched || may_come_again(header) ||
+                          header.next_offset() == rules_.high_watermark ||
                           record::is_producer_reset(header) ||
                           (record::is_placeholder(header) && header.base_offset >= purge_limit_);
   if (no_records && !keep_empty) {
@@ -151,11 +188,12 @@ Result<void> Compaction::clean_batch(const record::BatchView& batch, CleanedBatc
     return {};
   }
   CompactedRecords choice(*this, header, no_records);
-  auto filtered = record::filter_batch(batch, choice,
-                                       {.keep_empty = keep_empty,
-                                        .delete_horizon = rules_.delete_horizon,
-                                        .needs_horizon = spent && control},
-                                       contexts_);
+  auto filtered = record::filter_batch(
+      batch, choice,
+      {.keep_empty = keep_empty,
+       .delete_horizon = untouched ? base::kNoTimestamp : rules_.delete_horizon,
+       .needs_horizon = spent && control},
+      contexts_);
   if (!filtered) return error(filtered.error());
   cleaned.records_read += static_cast<std::uint64_t>(filtered->records_read);
   cleaned.records_kept += static_cast<std::uint64_t>(filtered->records_kept);

@@ -5,8 +5,9 @@
 // tombstones until their horizon; the headers of each producer's last five batches, by which one
 // that is sent again is recognised after a crash (Kafka keeps the last one, and may then store the
 // others twice, an old value behind a newer one), and of the batch that ends at the high watermark;
-// markers of transactions whose data is still there, and those until their horizon. Records without
-// a key and those of aborted transactions go. Checksums are checked: damage is not sealed anew.
+// markers of transactions whose data is still there, and those until their horizon. Records of
+// aborted transactions go. A record without a key stays, unlike in Kafka: nothing can replace it.
+// Checksums are checked: damage is not sealed anew, and a batch that cannot be read ends the run.
 // Runs on rt::Work, one call at a time. Source: storage/.../log/Cleaner.java, KIP-534.
 #pragma once
 
@@ -23,11 +24,17 @@
 #include "base/time.h"
 #include "record/batch.h"
 #include "record/compression.h"
+#include "record/reader.h"
 #include "storage/error.h"
 #include "storage/internal/cleaner/cleaned_txns.h"
 #include "storage/internal/cleaner/offset_map.h"
+#include "storage/internal/cleaner/tombstones.h"
 
 namespace moldau::storage::internal {
+
+[[nodiscard]] inline bool is_tombstone(const record::RecordView& record) {
+  return record.key.has_value() && !record.value.has_value();
+}
 
 // What a producer wrote last, if it is still known: nothing when that was a marker.
 struct LastOfProducer {
@@ -40,7 +47,8 @@ struct LastOfProducer {
 
 struct CompactionRules {
   base::Offset first_dirty{0};
-  std::size_t keys_max = 1;  // of the map
+  base::Offset untouched_from{INT64_MAX};  // see DirtyRange
+  std::size_t keys_max = 1;                // of the map
   base::SipKey secret;
   base::Timestamp now{0};
   base::Timestamp delete_horizon{0};  // of tombstones that are seen for the first time
@@ -57,6 +65,11 @@ struct CleanedBatches {
   std::uint64_t records_kept = 0;
 };
 
+struct ExpiredTombstones {
+  std::vector<base::Offset> offsets;  // ascending
+  std::vector<base::SharedBytes> keys;
+};
+
 class Compaction {
  public:
   explicit Compaction(CompactionRules rules) : rules_(std::move(rules)) {}
@@ -66,7 +79,7 @@ class Compaction {
   [[nodiscard]] Result<bool> add_keys(const base::SharedBytes& batches);
   // Nothing is missing below: compaction had left gaps.
   void reach(base::Offset offset) {
-    if (!full_) end_ = std::max(end_, offset);
+    if (!full_) end_ = std::max(end_, std::min(offset, rules_.untouched_from));
   }
   // What the map takes from its first use on.
   [[nodiscard]] std::size_t map_bytes() const { return OffsetMap::bytes_for(rules_.keys_max); }
@@ -89,10 +102,23 @@ class Compaction {
   void purge_below(base::Offset limit) { purge_limit_ = limit; }
   // The offset behind the last tombstone or marker that was purged since the call before.
   [[nodiscard]] std::optional<base::Offset> take_purged() { return std::exchange(purged_, {}); }
+  // The tombstones that the second pass has kept since the call before.
+  [[nodiscard]] std::optional<Tombstones> take_kept() { return std::exchange(kept_, {}); }
+
+  // Returns the tombstones that clean() may purge from these batches.
+  [[nodiscard]] Result<ExpiredTombstones> expired_in(const base::SharedBytes& batches);
+  // The next clean() purges no tombstone at these offsets, which ascend. take_kept() reports
+  // `until` as their horizon.
+  void spare(std::vector<base::Offset> offsets, base::Timestamp until) {
+    spared_ = std::move(offsets);
+    spared_until_ = until;
+  }
 
  private:
   friend class CompactedRecords;
   void make_map();
+  [[nodiscard]] bool has_expired(const record::BatchHeader& header, base::Offset offset) const;
+  [[nodiscard]] bool keeps_tombstone(const record::BatchHeader& header, base::Offset offset);
   // Whether the tombstone or marker at this offset goes, which is then counted as purged.
   [[nodiscard]] bool purges(const record::BatchHeader& header, base::Offset offset);
   [[nodiscard]] Result<bool> add_batch(const record::BatchView& batch);
@@ -106,6 +132,9 @@ class Compaction {
   bool full_ = false;  // the map
   base::Offset purge_limit_{INT64_MAX};
   std::optional<base::Offset> purged_;
+  std::optional<Tombstones> kept_;
+  std::vector<base::Offset> spared_;
+  base::Timestamp spared_until_{0};
   CleanedTxns txns_;
   std::optional<base::Offset> unlisted_abort_;
   record::CodecContexts contexts_;

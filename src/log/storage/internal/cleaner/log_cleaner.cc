@@ -14,6 +14,7 @@
 #include "rt/work.h"
 #include "storage/internal/cleaner/batch_chunks.h"
 #include "storage/internal/cleaner/segment_swap.h"
+#include "storage/internal/cleaner/tombstone_search.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/log_change.h"
 #include "storage/internal/log/log_files.h"
@@ -22,6 +23,7 @@
 #include "storage/internal/pace.h"
 #include "storage/internal/recovery/stale_segments.h"
 #include "storage/internal/store_state.h"
+#include "storage/tombstone_judge.h"
 
 namespace moldau::storage::internal {
 
@@ -32,6 +34,8 @@ constexpr base::Duration kFreedSpacePatience = std::chrono::seconds(6);
 constexpr base::Duration kFreedSpaceLookEvery = std::chrono::milliseconds(100);
 // After one piece of an erasure.
 constexpr base::Duration kRestMax = std::chrono::milliseconds(20);
+// A tombstone that its judge has kept causes no run for at least so long.
+constexpr base::Milliseconds64 kSparedMin = std::chrono::seconds(30);
 // Written bytes that are sent on their way to the disk, so that the sync at the end is short.
 constexpr std::uint64_t kWrittenBackBytes = std::uint64_t{1} << 20;
 // Positions in an index have 31 bits.
@@ -55,15 +59,6 @@ std::vector<LastOfProducer> last_of_producers(const logstate::ProducerState& sta
     producers.push_back(last);
   }
   return producers;
-}
-
-base::Offset purge_limit(const LogState& log, base::Offset first_dirty) {
-  // Lost records may still come back. They need their placeholders, and their keys' tombstones.
-  if (!log.holes.wanted().empty()) return base::Offset(0);
-  const base::Offset allowed = log.options->follows
-                                   ? std::min(first_dirty, log.compaction.limits().purged_upto)
-                                   : first_dirty;
-  return log.compaction.purge().limit(allowed, log.store->loop->now());
 }
 
 // A segment that has had no append has no file. After a crash the compacted one before it would
@@ -107,16 +102,15 @@ LogCleaner::LogCleaner(LogState& log, CleanerShare share, DirtyRange range)
 
 CompactionRules LogCleaner::rules() const {
   const rt::TimeBounds time = log_->store->loop->time_bounds();
-  const base::Milliseconds64 kept = log_->options->delete_retention;
-  const std::int64_t paused =
-      log_->options->retention_pause.extend(kept, time.earliest) - kept.count();
+  const base::Offset keys_end = std::min(range_.upto, range_.untouched_from);
   return {.first_dirty = range_.from,
+          .untouched_from = range_.untouched_from,
           // No more keys than offsets.
-          .keys_max = std::clamp(static_cast<std::size_t>(range_.upto - range_.from),
-                                 std::size_t{1}, share_.keys_max),
+          .keys_max = std::clamp(static_cast<std::size_t>(keys_end - range_.from), std::size_t{1},
+                                 share_.keys_max),
           .secret = rt::random_key(*log_->store->loop),
-          .now = time.earliest - paused,
-          .delete_horizon = time.stamp + kept.count(),
+          .now = purge_time(*log_),
+          .delete_horizon = later_by(time.stamp, log_->options->delete_retention.count()),
           .tombstones_kept_from = log_->options->tombstones_kept_from,
           .high_watermark = log_->high_watermark,
           .emptied_below =
@@ -261,6 +255,7 @@ rt::Task<Result<void>> LogCleaner::add_aborted(base::Offset from, base::Offset u
 rt::Task<Result<void>> LogCleaner::find_keys() {
   rt::Loop& loop = *log_->store->loop;
   compaction_->reach(range_.from);  // An erasure may have a log compacted that has no dirty part.
+  if (range_.untouched_from <= range_.from) co_return Result<void>();
   CO_TRY(co_await add_aborted(range_.from, range_.upto));
   for (std::size_t i = 0; i < range_.segments.size() && !gives_up(); ++i) {
     const base::Offset end =
@@ -354,13 +349,47 @@ rt::Task<Result<bool>> LogCleaner::clean_group(std::vector<SegmentRef> group) {
     co_return false;
   }
   log_->store->open_files.add(*output.segment, output.file, log_->outage());
+  const Segment* above = log_->segment_after(group.back());
+  const base::Offset end = above == nullptr ? range_.upto : above->base_offset;
   const auto replaced =
       co_await replace_segments(*log_, std::move(group), output.segment, range_.truncations);
   // Its file was opened under another name.
   log_->store->open_files.close(*output.segment);
+  if (!replaced.value_or(false)) co_return replaced;
   // Who needs it loads it, and is counted.
-  if (replaced.value_or(false)) output.segment->unload_index();
-  co_return replaced;
+  output.segment->unload_index();
+  if (range_.truncations == log_->truncations) {
+    log_->tombstones.compacted(base, end, compaction_->take_kept());
+  }
+  co_return true;
+}
+
+// Damage is left to the pass that follows, which reports it.
+rt::Task<> LogCleaner::spare_needed_tombstones(base::SharedBytes batches) {
+  rt::Loop& loop = *log_->store->loop;
+  TombstoneJudge* judge = log_->options->tombstone_judge;
+  if (judge == nullptr) co_return;
+  auto expired = co_await rt::run_work(
+      loop, [compaction = compaction_, batches] { return compaction->expired_in(batches); });
+  if (!expired || expired->offsets.empty()) co_return;
+  std::vector<bool> needed(expired->offsets.size(), true);
+  if (!judge_failed_) {
+    auto verdict = co_await judge->needed(log_->partition, std::move(expired->keys));
+    if (verdict) {
+      needed = std::move(*verdict);
+    } else {
+      judge_failed_ = true;
+      LOG_WARN(loop.log(), "storage", "{path} keeps its tombstones until a later run: {error}",
+               log_->path, verdict.error().message);
+    }
+  }
+  ASSERT(needed.size() == expired->offsets.size());
+  std::vector<base::Offset> spared;
+  for (std::size_t i = 0; i < needed.size(); ++i) {
+    if (needed[i]) spared.push_back(expired->offsets[i]);
+  }
+  const base::Milliseconds64 pause = judge_failed_ ? rewrite_pause(*log_) : tombstone_wait(*log_);
+  compaction_->spare(std::move(spared), loop.wall_now() + std::max(pause, kSparedMin).count());
 }
 
 rt::Task<Result<void>> LogCleaner::clean_segment(SegmentRef segment, Output& output) {
@@ -374,6 +403,7 @@ rt::Task<Result<void>> LogCleaner::clean_segment(SegmentRef segment, Output& out
   while (!gives_up()) {
     const base::SharedBytes bytes = CO_TRY(co_await next_chunk(chunks));
     if (bytes.empty()) break;
+    co_await spare_needed_tombstones(bytes);
     auto cleaned = co_await rt::run_work(
         loop, [compaction = compaction_, bytes] { return compaction->clean(bytes); });
     if (!cleaned) co_return damaged(cleaned.error(), chunks.position());

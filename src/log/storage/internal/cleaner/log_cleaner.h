@@ -65,6 +65,7 @@ class LogCleaner {
   [[nodiscard]] rt::Task<Result<void>> add_aborted(base::Offset from, base::Offset upto);
   [[nodiscard]] std::vector<std::vector<SegmentRef>> groups() const;
   [[nodiscard]] rt::Task<Result<bool>> clean_group(std::vector<SegmentRef> group);
+  rt::Task<> spare_needed_tombstones(base::SharedBytes batches);
   [[nodiscard]] rt::Task<Result<void>> clean_segment(SegmentRef segment, Output& output);
   [[nodiscard]] rt::Task<Result<void>> write(CleanedBatches cleaned, Output& output);
   [[nodiscard]] rt::Task<Result<void>> finish(const std::vector<SegmentRef>& group, Output& output);
@@ -77,7 +78,8 @@ class LogCleaner {
   base::Duration rest_{0};  // that is owed; below 0 after a late timer
   SegmentRef reading_;
   std::shared_ptr<Compaction> compaction_;
-  std::uint64_t left_ = 0;  // bytes to read
+  std::uint64_t left_ = 0;     // bytes to read
+  bool judge_failed_ = false;  // it is not asked again in this run
 };
 
 }  // namespace moldau::storage::internal

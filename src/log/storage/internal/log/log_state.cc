@@ -132,6 +132,7 @@ void LogState::lower_end(base::Offset offset) {
   recovered_end = std::min(recovered_end, offset);
   cleaned_upto = std::min(cleaned_upto, offset);
   compaction.truncated(offset);
+  tombstones.forget_from(offset);
   ++past_changes;
   evictable_below_ = durable_end;
 }
@@ -146,6 +147,7 @@ void LogState::restart_offsets(base::Offset offset) {
   recovered_end = offset;
   cleaned_upto = base::kNoOffset;
   compaction.emptied();
+  tombstones = {};
   ++past_changes;
   evictable_below_ = offset;
 }

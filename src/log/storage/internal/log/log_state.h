@@ -16,6 +16,7 @@
 #include "rt/disk.h"
 #include "rt/sync.h"
 #include "storage/error.h"
+#include "storage/internal/cleaner/tombstones.h"
 #include "storage/internal/dirs/space_budget.h"
 #include "storage/internal/gate.h"
 #include "storage/internal/log/compaction_note.h"
@@ -186,6 +187,7 @@ struct LogState : TailOwner {
   base::Offset recovered_end{0};  // what is below was there at start
   base::Offset cleaned_upto{-1};  // what compaction has seen; -1: nothing
   CompactionNotes compaction;
+  KnownTombstones tombstones;
   HurriedCompaction hurried;
   UnsharedNote unshared{*this};
 

@@ -167,6 +167,7 @@ rt::Task<Result<void>> fill_alone(LogState* log, const std::vector<Patch>* patch
   log->store->open_files.close(**fresh);  // It was opened under another name.
   if (!CO_TRY(replaced)) co_return not_now(*log);
   (*fresh)->unload_index();
+  log->tombstones.forget_from(old->base_offset);
   ++log->past_changes;
   ++log->truncations;
   log->store->loop->mark("hole filled");
