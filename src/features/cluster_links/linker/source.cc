@@ -10,6 +10,7 @@
 #include "client/list_offsets.h"
 #include "client/login.h"
 #include "linker/key_file.h"
+#include "replication/own_cluster.h"
 #include "rt/call_all.h"
 #include "rt/sleep.h"
 #include "wire/describe_log_dirs_request.h"
@@ -120,13 +121,8 @@ rt::Task<std::expected<client::ClusterOptions, std::string>> source_options(
 }
 
 std::optional<client::ClusterOptions> own_options(broker::ReplicaManager& replicas) {
-  const std::optional<broker::Peer> self = replicas.brokers().locate(replicas.node_id());
-  if (!self) return std::nullopt;
-  client::ClusterOptions options;
-  options.bootstrap = {self->endpoint};
-  options.channel.security = replicas.node().peer_security().to_brokers;
-  options.channel.client_id = "broker-" + std::to_string(replicas.node_id().value()) + "-linker";
-  set_link_timeouts(options);
+  std::optional<client::ClusterOptions> options = broker::own_cluster_options(replicas, "linker");
+  if (options) set_link_timeouts(*options);
   return options;
 }
 

@@ -1,1 +1,2 @@
-add_module(key_lookup DEPS base config rt wire metadata storage lookup server replication apis)
+add_module(key_lookup DEPS base config rt wire metadata storage client lookup server replication
+  apis)

@@ -1,6 +1,9 @@
 // The observer that starts, feeds and stops the key index of one partition.
 #include "key_lookup/key_indexes.h"
 
+#include <memory>
+
+#include "key_lookup/shadowed_keys.h"
 #include "lookup/index_share.h"
 
 namespace moldau::broker {
@@ -46,16 +49,22 @@ class KeyIndexObserver final : public PartitionObserver {
 class KeyIndexes final : public PartitionFeature {
  public:
   KeyIndexes(ReplicaManager& replicas, lookup::IndexLimits limits)
-      : replicas_(&replicas), share_(replicas.loop(), limits) {}
+      : replicas_(&replicas),
+        share_(replicas.loop(), limits),
+        shadowed_(std::make_unique<ShadowedKeys>(replicas)) {}
 
   void configure(Partition& partition) override {
     if (!partition.config().lookup || partition.attached<KeyIndexObserver>() != nullptr) return;
     partition.attach(std::make_unique<KeyIndexObserver>(*replicas_, share_, partition));
   }
+  void adjust_log_options(const Partition& partition, storage::LogOptions& options) const override {
+    if (partition.config().lookup) options.tombstone_judge = shadowed_.get();
+  }
 
  private:
   ReplicaManager* replicas_;
   lookup::IndexShare share_;
+  std::unique_ptr<ShadowedKeys> shadowed_;
 };
 
 }  // namespace
