@@ -161,6 +161,10 @@ struct GroupSettings {
   base::Milliseconds64 offsets_retention{604'800'000};     // offsets.retention.minutes
   base::Milliseconds64 retention_check_interval{600'000};  // offsets.retention.check.interval.ms
   base::Milliseconds32 commit_timeout{5'000};              // offsets.commit.timeout.ms
+  // How long the idle offsets of a topic stay, if that is longer than `offsets_retention`. May be
+  // null.
+  std::function<base::Milliseconds64(const metadata::Image&, std::string_view topic)>
+      longer_retention;
   ConsumerSettings consumers;
   ShareSettings shares;
   StreamsSettings streams;

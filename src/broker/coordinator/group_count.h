@@ -27,6 +27,14 @@ class GroupCount {
     return count() > count_max_ / 2 || bytes() > bytes_max_ / 2;
   }
 
+  // The part of the nearer limit that the groups take.
+  [[nodiscard]] double fill() const {
+    const auto part = [](std::size_t used, std::size_t max) {
+      return static_cast<double>(used) / static_cast<double>(std::max<std::size_t>(max, 1));
+    };
+    return std::max(part(count(), count_max_), part(bytes(), bytes_max_));
+  }
+
   [[nodiscard]] std::size_t count() const { return count_.load(std::memory_order_relaxed); }
   [[nodiscard]] std::size_t count_max() const { return count_max_; }
   // Nearer to moldau.groups.max than to the bytes that new groups may have.

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <string>
 #include <utility>
 
 #include "config/share_settings.h"
+#include "coordinator/offsets_retention.h"
 #include "replication/partition.h"
 #include "replication/replica_manager.h"
 #include "replication/topic_lookup.h"
@@ -90,8 +92,9 @@ coord::GroupSettings settings_of(const config::BrokerConfig& config) {
           .streams = streams_settings_of(config.streams_groups)};
 }
 
-rt::Task<> sweep_finished_groups(GroupHost* host) {
+rt::Task<> sweep_for_room(GroupHost* host, bool expires) {
   host->sweep(coord::Sweep::kFinishedGroups);
+  if (expires) host->sweep(coord::Sweep::kExpired);
   co_return;
 }
 
@@ -109,6 +112,23 @@ GroupHost::GroupHost(ReplicaManager& replicas, const config::BrokerConfig& confi
       scope_(replicas.loop()) {
   count.add_host(*this);
   replicas.partitions().set_coordinators(kOffsetsTopic, *this);
+  if (config.layers.is_set("offsets.retention.minutes")) return;
+  settings_.longer_retention = [this](const metadata::Image& image, std::string_view topic) {
+    return longer_retention(image, topic);
+  };
+}
+
+base::Milliseconds64 GroupHost::longer_retention(const metadata::Image& image,
+                                                 std::string_view topic) const {
+  using metadata::ResourceType;
+  config::Layers layers = replicas_->node().config().layers;
+  layers.set_dynamic(
+      image.configs(ResourceType::kBroker, std::to_string(replicas_->node_id().value())),
+      image.configs(ResourceType::kBroker, ""));
+  const config::TopicConfig resolved =
+      config::resolve_topic(layers, image.configs(ResourceType::kTopic, topic));
+  return std::min(retention_of_records(resolved),
+                  affordable_retention(settings_.offsets_retention, count().fill()));
 }
 
 void GroupHost::make_way() {
@@ -120,13 +140,18 @@ rt::Task<> GroupHost::sweep_all_loops() {
   // A sweep looks at every group, and may find none. The pause keeps it at about 1 % of a core.
   constexpr base::Duration kPauseOfGroup = std::chrono::microseconds(10);
   constexpr base::Duration kPauseMin = std::chrono::milliseconds(100);
+  // The search for old offsets looks at every offset too.
+  constexpr std::int64_t kSweepsForOneExpiry = 20;
   rt::Loop& loop = replicas_->loop();
   while (std::exchange(needs_way_, false) && !scope_.stop_requested()) {
-    for (GroupHost* host : count().hosts()) {
-      co_await rt::call(loop, host->replicas_->loop(), sweep_finished_groups(host));
-    }
     const auto groups = static_cast<std::int64_t>(count().count());
-    co_await rt::sleep_for(loop, std::max(kPauseMin, kPauseOfGroup * groups), scope_.token());
+    const base::Duration pause = std::max(kPauseMin, kPauseOfGroup * groups);
+    const bool expires = settings_.longer_retention && loop.now() >= next_expiry_;
+    if (expires) next_expiry_ = loop.now() + pause * kSweepsForOneExpiry;
+    for (GroupHost* host : count().hosts()) {
+      co_await rt::call(loop, host->replicas_->loop(), sweep_for_room(host, expires));
+    }
+    co_await rt::sleep_for(loop, pause, scope_.token());
   }
   sweeping_ = false;
 }

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string_view>
 #include <vector>
 
 #include "base/ids.h"
@@ -55,13 +56,16 @@ class GroupHost final : public CoordinatorHost {
     }
   };
   [[nodiscard]] Totals& resigned() { return resigned_; }
-  // Has the coordinators of all loops remove their finished groups.
+  // Has the coordinators of all loops remove their finished groups, and the offsets that they keep
+  // only while there is room (offsets_retention.h).
   void make_way();
   // Something was refused because of count(). Makes way for its retry, too.
   void tell_full();
 
  private:
   rt::Task<> sweep_all_loops();
+  [[nodiscard]] base::Milliseconds64 longer_retention(const metadata::Image& image,
+                                                      std::string_view topic) const;
 
   ReplicaManager* replicas_;
   GroupCount* count_;
@@ -72,6 +76,7 @@ class GroupHost final : public CoordinatorHost {
   Totals resigned_;
   bool needs_way_ = false;  // since the last sweep began
   bool sweeping_ = false;
+  base::Instant next_expiry_;  // make_way() expires no offsets before
   rt::Scope scope_;
 };
 

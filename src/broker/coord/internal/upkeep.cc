@@ -1,6 +1,7 @@
 #include "coord/internal/upkeep.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "coord/internal/groups.h"
@@ -13,10 +14,15 @@
 namespace moldau::coord {
 namespace {
 
+// So many offsets take as long to look at as the settings of one topic.
+constexpr std::size_t kOffsetsLikeOneTopic = 50;
+
 // What is left of a slice.
 struct Budget {
   std::size_t offsets = kOffsetsInTickMax;
   std::size_t tombstones = kTombstonesInTickMax;
+  // Resolving a topic's settings costs more than all else that is done for an offset.
+  std::map<base::TopicName, base::Milliseconds64> retentions;
 
   [[nodiscard]] bool used_up() const { return offsets == 0 || tombstones == 0; }
 };
@@ -45,6 +51,17 @@ bool has_expired(const CommittedOffset& offset, base::Timestamp unread, base::Ti
   if (offset.expire_timestamp != base::kNoTimestamp) return now >= offset.expire_timestamp;
   // Without a difference, which could overflow: a record may name any time.
   return std::max(unread, offset.commit_timestamp) <= now - retention.count();
+}
+
+base::Milliseconds64 longer_retention(const Shard& shard, const base::TopicName& topic,
+                                      Budget& budget) {
+  if (!shard.settings.longer_retention) return base::Milliseconds64(0);
+  const auto [at, is_new] = budget.retentions.try_emplace(topic);
+  if (is_new) {
+    at->second = shard.settings.longer_retention(*shard.image, topic.view());
+    budget.offsets -= std::min(budget.offsets, kOffsetsLikeOneTopic);
+  }
+  return at->second;
 }
 
 enum class Progress : std::uint8_t { kDone, kMoreOffsets };
@@ -90,6 +107,11 @@ void remove_group(Shard& shard, Step& step, const base::GroupId& id, Budget& bud
   budget.tombstones -= std::min(budget.tombstones, step.records.size() - before);
 }
 
+bool has_no_member(const GroupStatus& status) {
+  // A pending member has got its id, and is about to join with it.
+  return status.is_empty() && (status.live == nullptr || status.live->pending() == 0);
+}
+
 Progress expire_group(Shard& shard, Step& step, const base::GroupId& id, const GroupEntry& entry,
                       Budget& budget) {
   const GroupStatus status = status_of(shard, id);
@@ -107,12 +129,15 @@ Progress expire_group(Shard& shard, Step& step, const base::GroupId& id, const G
       if (!shard.upkeep.confirmed_since) return false;
       unread = std::max(*unread, *shard.upkeep.confirmed_since);
     }
-    return unread && has_expired(*offsets.committed, *unread, step.moment.earliest(),
-                                 shard.settings.offsets_retention);
+    const auto is_older_than = [&](base::Milliseconds64 retention) {
+      return has_expired(*offsets.committed, *unread, step.moment.earliest(), retention);
+    };
+    return unread && is_older_than(shard.settings.offsets_retention) &&
+           is_older_than(longer_retention(shard, topic, budget));
   };
   const Progress progress = remove_offsets(shard, step, id, entry, budget, kept, wants);
   if (progress != Progress::kDone) return progress;
-  if (!kept && status.is_empty()) {
+  if (!kept && has_no_member(status)) {
     remove_group(shard, step, id, budget);
   } else if (kept && expires && step.moment.confirmed && step.records.size() == before) {
     // Such a record may be large, so it ends the slice.
@@ -133,9 +158,7 @@ Progress remove_if_finished(Shard& shard, Step& step, const base::GroupId& id,
   if (!entry.topics.empty() || !entry.consumer_state().share_topics().empty())
     return Progress::kDone;
   const GroupStatus status = status_of(shard, id);
-  // A pending member has got its id, and is about to join with it.
-  const bool awaits_member = status.live != nullptr && status.live->pending() > 0;
-  if (status.exists && status.is_empty() && !awaits_member) remove_group(shard, step, id, budget);
+  if (status.exists && has_no_member(status)) remove_group(shard, step, id, budget);
   return Progress::kDone;
 }
 

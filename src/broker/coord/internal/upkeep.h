@@ -1,7 +1,8 @@
 // The removal of offsets that nobody wants any more, and of groups that have none left: expired
 // ones at each check interval, and those of deleted topics. An offset expires when it was neither
-// committed nor subscribed to for offsets.retention.minutes (idle_times.h). It goes through the
-// groups in slices, so that no step takes long and no batch grows large. Pure; one loop. Source:
+// committed nor subscribed to (idle_times.h) for offsets.retention.minutes, and for its topic's
+// GroupSettings::longer_retention. It goes through the groups in slices, so that no step takes long
+// and no batch grows large. Pure; one loop. Source:
 // GroupCoordinatorShard.java, cleanupGroupMetadata(), OffsetMetadataManager.java (4.4); KIP-211.
 #pragma once
 
