@@ -102,9 +102,12 @@ def an_export_has_all_committed_records_and_no_other(cluster):
     with left_open(cluster, "second", "open"):
         cluster.run("produce", "orders", text="behind\n")
         expect(read(cluster, *export, "--isolation", "read_committed") == [], "it does not end")
-        with consuming(cluster, *export, "--exit") as waiting:
-            said = waiting.stderr.readline()
-            expect("waiting for an open transaction in orders-0" in said, said)
+        with (consuming(cluster, *export, "--exit") as waiting,
+              consuming(cluster, *export, "--exit") as stopped):
+            for said in waiting.stderr.readline(), stopped.stderr.readline():
+                expect("waiting for an open transaction in orders-0" in said, said)
+            stopped.terminate()
+            expect(stopped.wait(WAIT_SECONDS_MAX) == 1, "a part of the topic passes for all")
             cluster.run("produce", "orders", text="later\n")
             cluster.run("txn", "abort", "second")
             printed = waiting.communicate(timeout=WAIT_SECONDS_MAX)[0]

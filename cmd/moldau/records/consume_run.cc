@@ -85,6 +85,11 @@ rt::Task<ClientResult<void>> ConsumeRun::read_topics() {
   if (result) result = co_await set_end(consumer);
   while (result && !over(consumer)) result = co_await step(consumer);
   if (result && !enough()) warn_if_cut_short(consumer, at_ends);
+  const bool is_whole = (end_known_ && consumer.reached_ends()) || printed_ == plan_.count;
+  if (result && plan_.until && interrupted_.stop_requested() && !is_whole) {
+    print_error("stopped before the end, so the output lacks records");
+    result = std::unexpected(client::Cluster::stopped());
+  }
   // Ends the fetch that waits for more.
   co_await cluster_->close();
   co_await consumer.close();
