@@ -105,7 +105,10 @@ bool ClientConnection::settle_seat(bool spoken) {
 ClientConnection::Look ClientConnection::look(base::Instant now) {
   if (is_link_) return {};
   // An idle connection, too, has to see the deletion before a new user gets the name.
-  account_.standing();
+  if (has_outlived_password(now) && !is_between_nodes() && !closing_) {
+    close_for_lost_account();
+    close();
+  }
   const std::uint64_t moved = frames_.received_bytes() + sender_.sent_bytes();
   // An answer that waits for the one before it is not the peer's fault.
   const bool holds_memory = frames_.waits_for_peer() || sender_.waits_for_peer();
@@ -231,8 +234,8 @@ rt::Task<bool> ClientConnection::pause_ends() {
   co_return begun && !closing_;
 }
 
-// Nodes keep their connections as in Kafka. Otherwise one wrong `user delete` would take the
-// cluster apart, and nobody could create the user again.
+// Nodes keep their connections as in Kafka. Otherwise one wrong `user delete` or `user set` would
+// take the cluster apart, and nobody could undo it.
 bool ClientConnection::is_between_nodes() const {
   if (stream_ != nullptr) return false;
   if (listener_->kind == ListenerKind::kController) return role_.of_node;
@@ -250,10 +253,22 @@ bool ClientConnection::has_lost_account() {
   return has_stale_login() || (standing == Standing::kDeleted && !is_between_nodes());
 }
 
+bool ClientConnection::has_outlived_password(base::Instant now) {
+  if (account_.standing() != Standing::kChanged) {
+    password_changed_at_.reset();
+    return false;
+  }
+  if (!password_changed_at_) password_changed_at_ = now;
+  return now - *password_changed_at_ >= kChangedPasswordGrace;
+}
+
 void ClientConnection::close_for_lost_account() {
   std::string why = account().kind == Account::Kind::kDelegationToken
                         ? "its delegation token is gone"
                         : "its user " + account().name + " was deleted";
+  if (account_.standing() == Standing::kChanged) {
+    why = "the password of its user " + account().name + " was changed";
+  }
   if (has_stale_login()) why = "it was let in by metadata that has turned out to be outdated";
   processor_->peer_log().write(base::LogLevel::kInfo,
                                "closing the connection from {} on listener {}: {}",
@@ -262,6 +277,7 @@ void ClientConnection::close_for_lost_account() {
 }
 
 bool ClientConnection::may_keep_link(bool of_node) {
+  if (has_outlived_password(processor_->loop().now()) && !of_node) return false;
   const Standing standing = account_.standing();
   if (standing == Standing::kValid) return true;
   if (standing == Standing::kStale) return false;

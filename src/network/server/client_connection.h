@@ -46,6 +46,9 @@ class Seat;
 inline constexpr base::Duration kStallMax = std::chrono::seconds(2);
 // A frame that went over the loop's budget gets so long while others wait, however it gets on.
 inline constexpr base::Duration kOverBudgetMax = std::chrono::seconds(10);
+// A connection outlives its password by so long, so that clients can move to the new one in turn.
+// With the delay until a node notices the change, that stays below 10 minutes.
+inline constexpr base::Duration kChangedPasswordGrace = std::chrono::seconds(590);
 
 class ClientConnection {
  public:
@@ -81,7 +84,8 @@ class ClientConnection {
   // have ended any other connection. `of_node`: another node has opened it.
   [[nodiscard]] bool may_keep_link(bool of_node);
 
-  // What the Server sees when it looks, every second.
+  // What the Server sees when it looks, every second. The look closes a connection that has
+  // outlived its password.
   struct Look {
     base::Duration idle{0};  // since bytes last moved, in either direction
     // The peer holds memory of that kind and does not get on.
@@ -112,6 +116,8 @@ class ClientConnection {
   [[nodiscard]] bool has_stale_login();
   // That, or its user is deleted or its token revoked and it is no connection between nodes.
   [[nodiscard]] bool has_lost_account();
+  // Its password has changed more than kChangedPasswordGrace before. Call it every second or so.
+  [[nodiscard]] bool has_outlived_password(base::Instant now);
   void close_for_lost_account();
   // False when the user that has logged in gets no seat.
   bool finish_login_step();
@@ -137,6 +143,7 @@ class ClientConnection {
   bool early_ = false;
   bool has_spoken_ = false;
   AccountWatch account_;
+  std::optional<base::Instant> password_changed_at_;
   std::unique_ptr<LoginSession> login_;  // on a listener with SASL
   FrameReader frames_;
   RequestSlots slots_;
