@@ -26,6 +26,7 @@ namespace {
 using metadata::Acl;
 using metadata::AclFilter;
 using metadata::AclPermission;
+using survey::AclSettings;
 using survey::read_acls;
 using Acls = std::set<Acl>;
 
@@ -107,57 +108,14 @@ rt::Task<int> list_acls(client::Cluster* cluster, const AclOptions* options) {
   co_return kExitDone;
 }
 
-// What decides beside the ACLs.
-struct AclSettings {
-  std::vector<std::string> super_users;
-  bool open_without_acls = false;
-  std::string region_bindings;
-  std::vector<std::string> notes;  // about what could not be read
-};
-
-rt::Task<AclSettings> read_acl_settings(client::Cluster* cluster) {
-  AclSettings read;
-  client::ClientResult<client::SettingsAdmin::Settings> settings =
-      client::fail(client::ClientErrorKind::kConnection, "the cluster names no broker");
-  const auto known = co_await cluster->refresh(std::nullopt, cluster->default_deadline());
-  if (known && !known->brokers.empty()) {
-    settings = co_await client::SettingsAdmin(*cluster).describe_one(
-        client::ConfigResource::kBroker, std::to_string(known->brokers[0].node_id.value()));
-  }
-  if (!settings) {
-    read.notes.push_back("super.users and allow.everyone.if.no.acl.found count as not set: " +
-                         settings.error().message + "; residency was not checked");
-    co_return read;
-  }
-  for (const auto& setting : settings->configs) {
-    if (setting.name == config::kRegionBindingsKey)
-      read.region_bindings = setting.value.value_or("");
-    const bool of_users = setting.name == "super.users";
-    if (!of_users && setting.name != "allow.everyone.if.no.acl.found") continue;
-    if (!setting.value) {
-      read.notes.push_back(setting.name + " counts as not set: the broker hides its value");
-    } else if (of_users) {
-      read.super_users = config::parse_super_users(*setting.value);
-    } else {
-      read.open_without_acls = CLI::detail::to_lower(*setting.value) == "true";
-    }
-  }
-  co_return read;
-}
-
-void warn_of_acls(const Acls& acls, const AclSettings& settings) {
-  for (const Acl& acl : acls) {
-    const auto mismatch = metadata::acl_mismatch(acl, settings.super_users);
-    if (mismatch) print_error("warning: " + mismatch->text());
-  }
-}
-
 rt::Task<int> add_acls(client::Cluster* cluster, const AclOptions* options) {
   const auto wanted = survey::acls_of(options->words, options->permission);
   if (!wanted) co_return wrong_acl_words(wanted.error());
+  const auto warnings = co_await survey::check_new_acls(cluster, *wanted, options->words.literal);
+  if (!warnings) co_return wrong_acl_words(warnings.error());
+  for (const std::string& warning : *warnings) print_error("warning: " + warning);
   if (options->dry_run) {
     report_acls({wanted->begin(), wanted->end()}, *options, "would add");
-    warn_of_acls({wanted->begin(), wanted->end()}, {});
     co_return kExitDone;
   }
   const auto response = co_await cluster->call_any<wire::CreateAclsResponse>(
@@ -175,13 +133,6 @@ rt::Task<int> add_acls(client::Cluster* cluster, const AclOptions* options) {
     }
   }
   report_acls(added, *options, "added");
-  // Only now: a broker that is slow to tell its super users must not delay a denial.
-  AclSettings settings;
-  if (options->permission == AclPermission::kDeny && !added.empty()) {
-    std::cout.flush();
-    settings = co_await read_acl_settings(cluster);
-  }
-  warn_of_acls(added, settings);
   co_return status;
 }
 
@@ -304,7 +255,7 @@ rt::Task<int> explain_acl(client::Cluster* cluster, const AclOptions* options) {
   }
   const auto acls = co_await read_acls(cluster, std::move(filters));
   if (!acls) co_return failed(acls.error());
-  AclSettings settings = co_await read_acl_settings(cluster);
+  AclSettings settings = co_await survey::read_acl_settings(cluster);
   if (!origin.empty()) {
     settings.notes.push_back("this includes the ACLs of " + origin +
                              ", which hold for what the cluster sets aside from it");
@@ -365,7 +316,7 @@ void add_acl_words(CLI::App& command, AclOptions& options, const std::string& an
       ->required();
   command.add_option("--host", words.hosts, "Only for clients at this address; may be repeated")
       ->allow_extra_args(false);
-  command.add_flag("--literal", words.literal, "A star in a name is part of the name");
+  command.add_flag("--literal", words.literal, "A star, a comma or a quote is part of the name");
   command.add_flag("--dry-run", options.dry_run, "Show the changes without making them");
 }
 

@@ -46,6 +46,7 @@ struct QuotaOptions {
   QuotaEntity client_id;
   QuotaEntity ip;
   std::vector<std::string> items;
+  bool literal = false;
   bool dry_run = false;
 };
 
@@ -179,6 +180,12 @@ void report_quotas(const QuotaChange& change, const QuotaOptions& options) {
 
 rt::Task<int> change_quotas(client::Cluster& cluster, const QuotaOptions& options, bool remove) {
   QuotaChange change{.entity = entity_of(options)};
+  const auto mismatch = metadata::quota_mismatch(metadata::quota_entity_of(change.entity));
+  if (mismatch && !remove && (mismatch->certain || (!mismatch->plausible && !options.literal))) {
+    print_error(mismatch->text() +
+                (mismatch->certain ? "" : ". If that is the name, add --literal"));
+    co_return kExitUsage;
+  }
   std::vector<std::string> items = options.items;
   if (remove && items.empty()) {
     auto all = co_await keys_of(cluster, change);
@@ -199,7 +206,6 @@ rt::Task<int> change_quotas(client::Cluster& cluster, const QuotaOptions& option
     if (!changed) co_return failed(changed.error());
   }
   report_quotas(change, options);
-  const auto mismatch = metadata::quota_mismatch(metadata::quota_entity_of(change.entity));
   if (mismatch && !remove) print_error("warning: " + mismatch->text());
   co_return kExitDone;
 }
@@ -245,6 +251,7 @@ void add_quota(CLI::App& app, Action& action) {
   auto set = std::make_shared<QuotaOptions>();
   command = add_client_command(*quota, "set", "Set quotas", set, &set_quotas, action);
   add_entity(*command, *set);
+  command->add_flag("--literal", set->literal, "A star, a comma or a quote is part of the name");
   command->add_option("quota", set->items, quota_keys_text() + "; a prefix of the name is enough")
       ->type_name("QUOTA=VALUE")
       ->required();

@@ -1,11 +1,16 @@
 // Builds the requests, and words their errors.
 #include "survey/access.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
 #include "base/result.h"
+#include "base/text.h"
+#include "client/settings_admin.h"
 #include "config/access_settings.h"
+#include "config/residency.h"
+#include "metadata/mismatch.h"
 #include "rt/work.h"
 #include "wire/alter_user_scram_credentials_request.h"
 #include "wire/alter_user_scram_credentials_response.h"
@@ -137,6 +142,63 @@ rt::Task<client::ClientResult<std::set<metadata::Acl>>> read_acls(
     }
   }
   co_return acls;
+}
+
+rt::Task<AclSettings> read_acl_settings(client::Cluster* cluster) {
+  AclSettings read;
+  client::ClientResult<client::SettingsAdmin::Settings> settings =
+      client::fail(client::ClientErrorKind::kConnection, "the cluster names no broker");
+  const auto known = co_await cluster->refresh(std::nullopt, cluster->default_deadline());
+  if (known && !known->brokers.empty()) {
+    settings = co_await client::SettingsAdmin(*cluster).describe_one(
+        client::ConfigResource::kBroker, std::to_string(known->brokers[0].node_id.value()));
+  }
+  if (!settings) {
+    read.notes.push_back("super.users and allow.everyone.if.no.acl.found count as not set: " +
+                         settings.error().message + "; residency was not checked");
+    co_return read;
+  }
+  for (const auto& setting : settings->configs) {
+    if (setting.name == config::kRegionBindingsKey)
+      read.region_bindings = setting.value.value_or("");
+    if (setting.name == "authorizer.class.name" || setting.name == "principal.builder.class") {
+      const std::string name = setting.value.value_or("");
+      read.has_plugins |= !name.empty() && !name.starts_with("org.apache.kafka.");
+    }
+    const bool of_users = setting.name == "super.users";
+    if (!of_users && setting.name != "allow.everyone.if.no.acl.found") continue;
+    if (!setting.value) {
+      read.notes.push_back(setting.name + " counts as not set: the broker hides its value");
+    } else if (of_users) {
+      read.super_users = config::parse_super_users(*setting.value);
+    } else {
+      read.open_without_acls = base::lower(*setting.value) == "true";
+    }
+  }
+  co_return read;
+}
+
+rt::Task<std::expected<std::vector<std::string>, std::string>> check_new_acls(
+    client::Cluster* cluster, std::vector<metadata::Acl> acls, bool literal) {
+  const auto denies = [](const metadata::Acl& acl) {
+    return acl.entry.permission == metadata::AclPermission::kDeny;
+  };
+  AclSettings settings;
+  if (std::ranges::any_of(acls, [&](auto& acl) { return denies(acl) || acl_mismatch(acl); })) {
+    settings = co_await read_acl_settings(cluster);
+  }
+  std::vector<std::string> warnings;
+  for (const metadata::Acl& acl : acls) {
+    const auto mismatch = metadata::acl_mismatch(acl, settings.super_users);
+    if (!mismatch) continue;
+    if (!settings.has_plugins && mismatch->certain) co_return std::unexpected(mismatch->text());
+    if (!settings.has_plugins && denies(acl) && !mismatch->plausible && !literal) {
+      co_return std::unexpected(mismatch->text() +
+                                ". If that is the name, run `moldau acl deny` with --literal");
+    }
+    warnings.push_back(mismatch->text());
+  }
+  co_return warnings;
 }
 
 }  // namespace moldau::survey

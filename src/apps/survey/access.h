@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <set>
 #include <string>
@@ -23,6 +24,21 @@ namespace moldau::survey {
 [[nodiscard]] wire::CreateAclsRequest acl_creations(const std::vector<metadata::Acl>& acls);
 rt::Task<client::ClientResult<std::set<metadata::Acl>>> read_acls(
     client::Cluster* cluster, std::vector<metadata::AclFilter> filters);
+
+// What decides beside the ACLs.
+struct AclSettings {
+  std::vector<std::string> super_users;
+  bool open_without_acls = false;
+  std::string region_bindings;
+  bool has_plugins = false;        // of Apache Kafka, which may match principals by other rules
+  std::vector<std::string> notes;  // about what could not be read
+};
+rt::Task<AclSettings> read_acl_settings(client::Cluster* cluster);
+
+// Fails with a sentence if one of the ACLs can match nothing, or if a denial has a name that reads
+// as a list or a pattern and is not meant `literal`. Otherwise returns the warnings.
+rt::Task<std::expected<std::vector<std::string>, std::string>> check_new_acls(
+    client::Cluster* cluster, std::vector<metadata::Acl> acls, bool literal);
 
 template <class Message>
 [[nodiscard]] Message acl_filter_message(const metadata::AclFilter& filter) {

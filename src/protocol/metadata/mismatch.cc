@@ -80,7 +80,8 @@ std::optional<Mismatch> padded_host_mismatch(std::string_view host) {
 
 // A doubt about one part must not hide that another part matches nothing.
 void keep_surest(std::optional<Mismatch>& kept, std::optional<Mismatch> next) {
-  if (next && (!kept || (next->certain && !kept->certain))) kept = std::move(next);
+  const auto sureness = [](const Mismatch& one) { return std::pair(one.certain, !one.plausible); };
+  if (next && (!kept || sureness(*next) > sureness(*kept))) kept = std::move(next);
 }
 
 }  // namespace

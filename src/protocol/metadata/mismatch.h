@@ -1,5 +1,5 @@
 // Finds the ACLs and quotas that can never match a request. Kafka stores them, so the controller
-// does too, but the commands, the console, the controller's log and `moldau check` warn of them.
+// does too, and its log and `moldau check` warn of them. The commands and the console refuse them.
 // The functions are pure, and run on any loop.
 #pragma once
 

@@ -101,6 +101,8 @@ rt::Task<Refusable<bool>> is_scram_user(Call* call) {
 rt::Task<Reply> create_acl(Call* call) {
   const metadata::Acl acl = CO_TRY(acl_in_body(*call));
   CO_TRY(check_new_acl(acl));
+  const std::vector<std::string> warnings =
+      CO_TRY(worded(co_await survey::check_new_acls(call->cluster, std::vector(1, acl), false)));
   call->name = acl.entry.principal;
   if (acl.entry.permission == metadata::AclPermission::kDeny) {
     CO_TRY(call->confirmed("A denial takes a right from " + call->name + "."));
@@ -115,7 +117,7 @@ rt::Task<Reply> create_acl(Call* call) {
         survey::acl_refusal("Cannot add the ACL", result.error_code, result.error_message));
   }
   json::object added{{"acl", to_text(acl)}};
-  if (const auto mismatch = metadata::acl_mismatch(acl)) added["warning"] = mismatch->text();
+  if (!warnings.empty()) added["warning"] = warnings.front();
   co_return added;
 }
 
