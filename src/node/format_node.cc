@@ -6,6 +6,7 @@
 
 #include "base/result.h"
 #include "base/text.h"
+#include "config/mistakes.h"
 #include "controller/bootstrap.h"
 #include "node/first_request.h"
 #include "node/locate_metadata_log.h"
@@ -377,9 +378,40 @@ rt::Task<std::optional<std::string>> cluster_to_found(rt::Loop& loop,
 
 }  // namespace
 
+rt::Task<std::expected<void, std::string>> check_new_directories(
+    rt::Loop* loop, const config::BrokerConfig* config) {
+  const config::Layers* layers = &config->layers;
+  const bool named = layers->is_set("log.dirs") || layers->is_set("log.dir");
+  for (const std::string& directory : data_directories(*config)) {
+    const bool is_default = !named && std::ranges::count(config->log.dirs, directory) > 0;
+    const auto mistake = config::path_mistake(directory);
+    if (!is_default && !mistake) continue;
+    const auto meta = co_await storage::read_meta_properties(loop->disk(), directory);
+    if (!meta || meta->has_value()) continue;
+    if (is_default) {
+      co_return std::unexpected("log.dirs is not set, and many systems empty its default " +
+                                directory + ": set log.dirs, for example to /var/lib/moldau");
+    }
+    co_return std::unexpected(
+        "the data directory " + directory + " is not formatted, and its path has " + *mistake +
+        ". Correct log.dirs, log.dir or metadata.log.dir. If that is its name, run `moldau storage "
+        "format`");
+  }
+  constexpr std::string_view kScheme = "file://";
+  const std::string url(base::trim(layers->get("moldau.tier.url").value_or("")));
+  // A store may lie beside data that has such a path already.
+  if (!url.starts_with(kScheme) || config::path_mistake(config->metadata_log.dir)) co_return {};
+  const std::string folder = url.substr(kScheme.size());
+  const auto mistake = config::path_mistake(folder);
+  if (!mistake || co_await loop->disk().info(folder)) co_return {};
+  co_return std::unexpected("the object store " + folder + " does not exist, and its path has " +
+                            *mistake + ". Correct moldau.tier.url. If that is its name, create it");
+}
+
 rt::Task<std::expected<FormatOutcome, std::string>> format_first_start(
     rt::Loop& loop, const config::BrokerConfig& config, config::FirstFormat first,
     rt::StopToken token) {
+  CO_TRY(co_await check_new_directories(&loop, &config));
   FormatOutcome outcome = CO_TRY(co_await format_if_empty(loop, config, first, token));
   if (!may_meet_voters(config, first) || token.stop_requested()) co_return outcome;
   if (const auto cluster_id = co_await cluster_to_found(loop, config)) {

@@ -44,6 +44,12 @@ struct FormatOutcome {
 [[nodiscard]] rt::Task<std::expected<FormatOutcome, std::string>> format_node(
     rt::Loop& loop, const config::BrokerConfig& config, FormatRequest request);
 
+// Fails if a start would create a directory that nobody has meant: Kafka's default in /tmp, or a
+// data directory or an object store whose path has a comment, quotes or a tilde. A formatted
+// directory and an existing store pass under any name.
+[[nodiscard]] rt::Task<std::expected<void, std::string>> check_new_directories(
+    rt::Loop* loop, const config::BrokerConfig* config);
+
 // What a start does first: formats the data directories when all are empty, as first_request.h
 // decides. Nothing (an empty outcome) when one of them is formatted, or after a stop. An error when
 // none is and one holds something: a node is not made over old data that has lost its identity.

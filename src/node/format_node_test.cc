@@ -65,6 +65,27 @@ class FormatNode : public ::testing::Test {
     EXPECT_NE((outcome).error().find(part), std::string::npos) << (outcome).error(); \
   } while (false)
 
+TEST_F(FormatNode, AStartFormatsNoDirectoryThatWasNotMeant) {
+  config::BrokerConfig unnamed = config("/tmp/kafka-logs");
+  unnamed.layers.file.erase("log.dirs");
+  for (const auto& node : {config("/a # the big disk"), config("/'b'"), unnamed}) {
+    const auto refused = first_start(node);
+    EXPECT_REFUSED(refused, node.metadata_log.dir);
+    EXPECT_FALSE(exists(node.metadata_log.dir));
+    ASSERT_TRUE(format(node, {.cluster_id = kCluster, .standalone = true}).has_value());
+    EXPECT_TRUE(first_start(node).has_value());
+  }
+}
+
+TEST_F(FormatNode, AStartCreatesNoStoreThatWasNotMeant) {
+  config::BrokerConfig node = config("/a");
+  node.layers.file["moldau.tier.url"] = "file:///tier # on NFS";
+  const auto refused = first_start(node);
+  EXPECT_REFUSED(refused, "moldau.tier.url");
+  write("/tier # on NFS/marker");
+  EXPECT_TRUE(first_start(node).has_value());
+}
+
 TEST_F(FormatNode, WritesEveryDirectoryOnce) {
   const auto node = config("/a,/b");
   const auto formatted = format(node, {.cluster_id = kCluster, .standalone = true});

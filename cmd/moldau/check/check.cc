@@ -90,7 +90,7 @@ rt::Task<int> check(client::Cluster& cluster, const CheckOptions& options) {
     co_return co_await check_replacement(
         &cluster, {.files = options.files, .json = options.client.json, .brief = options.brief});
   }
-  auto findings = check_files(options.files, FileReader::kMoldau);
+  auto findings = co_await check_files(&cluster.loop(), options.files);
   if (!findings) {
     print_error(findings.error());
     co_return kExitUsage;

@@ -53,7 +53,7 @@ void print_replacement(const survey::ReplaceVerdict& verdict, bool ready, bool b
 }  // namespace
 
 rt::Task<int> check_replacement(client::Cluster* cluster, ReplaceCheck options) {
-  const auto of_files = check_files(options.files, FileReader::kKafkaToReplace);
+  const auto of_files = check_kafka_files(options.files);
   if (!of_files) {
     print_error(of_files.error());
     co_return kExitUsage;

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "base/text_file.h"
 #include "cmd/moldau/node/settings_file.h"
+#include "config/mistakes.h"
 #include "config/value.h"
 
 namespace moldau::cmd {
@@ -35,8 +36,12 @@ std::expected<config::Properties, std::string> parse_settings(std::string_view t
                          parsed.error().message);
 }
 
-std::expected<config::Properties, std::string> with_references_resolved(config::Properties settings,
-                                                                        const std::string& path) {
+std::expected<config::Properties, std::string> checked_and_resolved(config::Properties settings,
+                                                                    const std::string& path) {
+  for (const auto& [key, property] : settings.entries()) {
+    const auto mistake = config::key_mistake(key, property.value);
+    if (mistake) return std::unexpected(path + ", " + *mistake);
+  }
   const auto problems =
       config::resolve_references(settings, process_sources(), config::SettingsOf::kClient);
   if (!problems.empty()) return std::unexpected(path + ", " + problems.front().message);
@@ -119,7 +124,7 @@ std::expected<config::Properties, std::string> read_client_properties(const std:
   if (!text) return std::unexpected(path + " " + text.error());
   auto settings = parse_settings(*text, 0);
   if (!settings) return std::unexpected(path + ", " + settings.error());
-  return with_references_resolved(std::move(*settings), path);
+  return checked_and_resolved(std::move(*settings), path);
 }
 
 std::expected<std::optional<config::Properties>, std::string> find_profile(
@@ -133,8 +138,7 @@ std::expected<std::optional<config::Properties>, std::string> find_profile(
   auto profiles = parse_profiles(*text);
   if (!profiles) return std::unexpected(path + ", " + profiles.error());
   const auto found = profiles->find(name);
-  if (found != profiles->end())
-    return TRY(with_references_resolved(std::move(found->second), path));
+  if (found != profiles->end()) return TRY(checked_and_resolved(std::move(found->second), path));
   if (optional) return std::nullopt;
   return std::unexpected("there is no profile " + name + " in " + path + "; it has " +
                          profile_names(*profiles));

@@ -17,6 +17,7 @@
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/profiles.h"
 #include "cmd/moldau/node/child_process.h"
+#include "config/mistakes.h"
 #include "io/runtime.h"
 #include "rt/scope.h"
 #include "rt/sleep.h"
@@ -270,6 +271,13 @@ rt::Task<int> launch(rt::Loop* loop, LocalClusterOptions options) {
 
 int run_local_cluster(LocalClusterOptions options) {
   if (options.folder.empty()) options.folder = kLocalClusterFolder;
+  std::error_code ignored;
+  if (const auto mistake = config::path_mistake(options.folder);
+      mistake && !std::filesystem::exists(options.folder, ignored)) {
+    print_error("the folder " + options.folder + " does not exist, and its path has " + *mistake +
+                ". Correct --data-dir. If that is its name, create it");
+    return kExitUsage;
+  }
   handle_launcher_signals();
   auto runtime = io::Runtime::create(
       {.cores = 1, .disk = io::DiskBackend::kWorkers, .log_level = base::LogLevel::kWarn});

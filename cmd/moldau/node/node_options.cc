@@ -19,15 +19,9 @@ namespace moldau::cmd {
 namespace {
 
 // The file, over it the variables, over them the command line.
-struct Gathered {
-  std::string file;  // empty for none
-  config::Properties properties;
-  config::AppliedEnvironment environment;
-};
-
-std::expected<Gathered, std::string> gather_settings(const NodeOptions& options,
-                                                     const config::ProviderSources& sources) {
-  Gathered gathered;
+std::expected<NodeProperties, std::string> gather_settings(const NodeOptions& options,
+                                                           const config::ProviderSources& sources) {
+  NodeProperties gathered;
   config::Properties& properties = gathered.properties;
   properties = options.config_file.empty() ? config::default_properties("data")
                                            : TRY(read_settings_file(options.config_file));
@@ -104,6 +98,16 @@ void NodeOptions::add_to(CLI::App& command) {
       ->type_name("KEY=VALUE");
 }
 
+std::expected<NodeProperties, std::string> NodeOptions::read() const {
+  const config::ProviderSources sources = process_sources();
+  NodeProperties node = TRY(gather_settings(*this, sources));
+  resolve_first_passwords(node.properties, sources, node.environment);
+  node.unresolved = config::resolve_references(node.properties, sources);
+  node.notes = node.environment.hints;
+  follow_encoded_directories(node.properties, node.notes);
+  return node;
+}
+
 std::expected<config::LoadedConfig, int> NodeOptions::load(config::FirstFormat* first) const {
   bool json = false;
   const auto refuse = [&](const std::string& why) {
@@ -115,21 +119,15 @@ std::expected<config::LoadedConfig, int> NodeOptions::load(config::FirstFormat* 
     }
     return std::unexpected(kExitUsage);
   };
-  const config::ProviderSources sources = process_sources();
-  auto gathered = gather_settings(*this, sources);
+  auto gathered = read();
   if (!gathered) return refuse(gathered.error());
-  config::Properties& properties = gathered->properties;
+  const config::Properties& properties = gathered->properties;
   const config::Values& variables = gathered->environment.variables;
   json = for_log && properties.get("moldau.log.format") == "json";
-  resolve_first_passwords(properties, sources, gathered->environment);
   config::LoadedConfig loaded;
-  loaded.problems = config::resolve_references(properties, sources);
-  if (loaded.ok()) {
-    std::vector<std::string> notes = gathered->environment.hints;
-    follow_encoded_directories(properties, notes);
-    loaded = config::load(properties);
-    loaded.notes = std::move(notes);
-  }
+  loaded.problems = gathered->unresolved;
+  if (loaded.ok()) loaded = config::load(properties);
+  loaded.notes = gathered->notes;
   const auto& of_variables = gathered->environment.problems;
   loaded.problems.insert(loaded.problems.begin(), of_variables.begin(), of_variables.end());
   if (first != nullptr) *first = std::move(gathered->environment.first_format);

@@ -14,6 +14,15 @@
 
 namespace moldau::cmd {
 
+// A node's settings as its start sees them: with the variables applied and the references resolved.
+struct NodeProperties {
+  std::string file;  // that was read; empty for none
+  config::Properties properties;
+  config::AppliedEnvironment environment;
+  std::vector<config::Problem> unresolved;  // references; their values are left as they are
+  std::vector<std::string> notes;
+};
+
 struct NodeOptions {
   std::string config_file;
   std::string data_dir;
@@ -22,6 +31,7 @@ struct NodeOptions {
   bool for_log = false;  // what is wrong is said as moldau.log.format wants it: a node starts
 
   void add_to(CLI::App& command);
+  [[nodiscard]] std::expected<NodeProperties, std::string> read() const;
   // Reads and checks the settings; prints what is wrong with them. Nothing when the node must not
   // start. Warnings are in the result, for the log. `first` gets what the variables say about empty
   // directories.

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/result.h"
-#include "config/guards.h"
 #include "config/principal.h"
 
 namespace moldau::cmd {
@@ -52,14 +51,7 @@ config::ProviderSources process_sources() {
 
 void log_problems(base::Logger& log, const std::vector<config::Problem>& problems,
                   const config::Layers& layers) {
-  for (const config::Problem& problem : problems) {
-    const auto open = config::unenforced_guard(problem.key, layers.get(problem.key).value_or(""));
-    if (open) {
-      LOG_ERROR(log, "config", "{}. {}", problem.message, *open);
-    } else {
-      LOG_WARN(log, "config", "{}", problem.message);
-    }
-  }
+  for (const config::Problem& problem : problems) LOG_WARN(log, "config", "{}", problem.message);
   for (const auto& [key, value] : layers.file) {
     for (const config::Mismatch& mismatch : config::setting_mismatches(key, value)) {
       LOG_WARN(log, "config", "{}", mismatch.text());

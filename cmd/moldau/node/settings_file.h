@@ -18,7 +18,7 @@ namespace moldau::cmd {
 // This process's environment and files.
 [[nodiscard]] config::ProviderSources process_sources();
 
-// Of settings with which a process starts. A guard that it does not enforce is an error.
+// Of settings with which a process starts.
 void log_problems(base::Logger& log, const std::vector<config::Problem>& problems,
                   const config::Layers& layers);
 

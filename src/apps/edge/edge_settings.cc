@@ -10,6 +10,7 @@
 #include "base/number_text.h"
 #include "base/text.h"
 #include "config/memory_budget.h"
+#include "config/mistakes.h"
 #include "config/table.h"
 #include "config/value.h"
 #include "tunnel/tunnel.h"
@@ -156,6 +157,12 @@ config::Properties as_node_file(config::Properties file) {
 std::expected<EdgeSettings, Problems> edge_settings_of(const config::Properties& file,
                                                        std::optional<std::int64_t> memory_limit) {
   Problems problems;
+  for (const auto& [name, property] : file.entries()) {
+    const std::size_t own = name.starts_with(kClusterPrefix) ? kClusterPrefix.size() : 0;
+    auto mistake = config::key_mistake(name.substr(own), property.value);
+    if (mistake) refuse_key(problems, file, name, std::move(*mistake));
+  }
+  if (!problems.empty()) return std::unexpected(std::move(problems));
   config::Properties rest = file;
   UplinkSettings uplinks = take_uplinks(rest, problems);
   check_node_keys(rest, problems);

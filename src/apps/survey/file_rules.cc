@@ -91,10 +91,7 @@ Findings check_file(const config::Properties& file, const std::string& name) {
   const config::LoadedConfig loaded = config::load(file);
   Findings found;
   for (const config::Problem& problem : loaded.problems) {
-    const auto guard = problem.kind == config::Problem::Kind::kNoEffect
-                           ? guard_finding(problem.key, file.get(problem.key).value_or(""))
-                           : std::nullopt;
-    found.push_back(guard.value_or(finding_of(problem)));
+    found.push_back(finding_of(problem));
     found.back().where = problem.line > 0 ? name + ":" + std::to_string(problem.line) : name;
   }
   overruled_lines(file, name, found);

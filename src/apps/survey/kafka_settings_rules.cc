@@ -52,7 +52,8 @@ std::optional<Finding> plug_in_finding(const std::string& key, std::string_view 
   Finding finding =
       start_refusal("java-plug-in", key + " loads the Java class " + some_of(classes));
   if (const auto guard = guard_finding(key, value)) {
-    finding.why = "Moldau loads no Java classes. " + guard->why;
+    finding.why =
+        "Moldau loads no Java classes, and does not start with this one. Without it: " + guard->why;
     finding.fix = guard->fix;
   } else if (bare.starts_with("sasl.") || bare.starts_with("config.providers.") ||
              bare == "authorizer.class.name") {
@@ -91,7 +92,6 @@ constexpr std::array<Switch, 5> kSwitches{{
 
 std::optional<Finding> value_finding(const std::string& key, std::string_view value) {
   if (auto plug_in = plug_in_finding(key, value)) return plug_in;
-  if (auto guard = guard_finding(key, value)) return guard;
   const std::string word = lower_case_of(value);
   const std::string_view bare = bare_key(key);
   if ((bare == "ssl.keystore.type" || bare == "ssl.truststore.type") && word != "pem" &&
