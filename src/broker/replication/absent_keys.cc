@@ -11,22 +11,24 @@
 namespace moldau::broker {
 namespace {
 
-constexpr std::uint64_t kHashOfUnreadableKeys = 0;
+constexpr std::uint64_t kHashOfUnreadableKeys = 0;  // also of records without a key
 constexpr std::size_t kKeyFilterBits = std::size_t{1} << 22;
 
-// Compaction removes every record without a key. The hash needs no secret: whoever can write a
-// key that collides can also overwrite the other one.
+// Returns whether every record has a key. The hash needs no secret: whoever can write a key that
+// collides can also overwrite the other one.
 template <class Use>
-record::Result<void> for_each_keyed(const record::BatchView& batch, record::CodecContexts& contexts,
+record::Result<bool> for_each_keyed(const record::BatchView& batch, record::CodecContexts& contexts,
                                     Use use) {
   TRY(batch.check_crc());
   auto reader = record::OutlineReader::open(batch, contexts, record::OutlineReader::Keys::kWanted);
   if (!reader) return std::unexpected(reader.error());
+  bool all_keyed = true;
   record::RecordView one;
   while (TRY(reader->next(one))) {
     if (one.key) use(base::sip_hash_low({}, *one.key), one);
+    all_keyed = all_keyed && one.key.has_value();
   }
-  return {};
+  return all_keyed;
 }
 
 }  // namespace
@@ -43,7 +45,8 @@ void AbsentKeys::add(const record::BatchView& own, base::Offset purged_upto) {
     keys_[owner][key] = one.offset;
     if (!one.value && one.offset < purged_upto) keys_[owner].erase(key);
   });
-  if (!read) keys_[owner][kHashOfUnreadableKeys] = header.last_offset();
+  // Compaction keeps a record without a key, so only an abort explains its absence.
+  if (!read.value_or(false)) keys_[owner][kHashOfUnreadableKeys] = header.last_offset();
 }
 
 void AbsentKeys::explain_by(const record::BatchView& theirs) {

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "record/builder.h"
 #include "storage/table_test.h"
 
 namespace moldau::broker {
@@ -54,6 +55,15 @@ TEST_F(AbsentKeysTest, AnAbortExplainsOnlyItsOwnTransaction) {
   EXPECT_TRUE(keys_.awaits_marker());
   keys_.explain_by(marker(6, 7, false));
   EXPECT_FALSE(keys_.awaits_marker());
+  EXPECT_EQ(keys_.last_offset(), base::Offset(1));
+}
+
+TEST_F(AbsentKeysTest, NothingExplainsARecordWithoutAKey) {
+  record::CodecContexts contexts;
+  record::BatchBuilder builder({});
+  ASSERT_TRUE(builder.add({.timestamp = base::Timestamp(1), .value = base::as_bytes("v")}));
+  add({placed(1, *builder.finish(contexts))});
+  keys_.explain_by(value(2, "a"));
   EXPECT_EQ(keys_.last_offset(), base::Offset(1));
 }
 
