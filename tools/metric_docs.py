@@ -24,7 +24,7 @@ ALERTS = "packaging/helm/moldau/files/prometheus-rules.yaml"
 # A metric stands under the first heading whose pattern matches its name behind "moldau_".
 SECTIONS = {
     "The node and its cluster": "node_|quorum_|metadata_|balance_|cluster_|partitions(?!_held)|"
-                                "follower_|limit_|problems|dangers|can_",
+                                "follower_|limit_|problems|dangers|can_|names_",
     "Requests and connections":
         "request|slow_|throttled_|connections|(failed_)?logins|received_|sent_|fetch_sessions",
     "Traffic and topics": "appended_|fetched_|topic",
