@@ -333,6 +333,27 @@ def test_the_nodes_count_the_dangers_that_check_finds(folder):
         expect_alerts(folder, [scrape(cluster[1])], ["MoldauDanger"])
 
 
+def test_a_target_that_vanishes_fires_unless_it_was_replaced_or_removed(folder):
+    stays, vanishes, appears = f"{{}}x{MINUTES}", "{0} {0} stale", f"_ _ _ {{}}x{MINUTES}"
+
+    def target(node, life, nodes=2, cluster="c"):
+        return {"up": life.format(1), 'moldau_limit_max{limit="max.connections"}': life.format(9),
+                f'moldau_node_info{{node_id="{node}",cluster_id="{cluster}"}}': life.format(1),
+                "moldau_cluster_nodes": life.format(nodes)}
+
+    folder.mkdir(parents=True, exist_ok=True)
+    first, second = target(1, stays), target(2, vanishes)
+    expect_alerts(folder, [target(1, vanishes), second], ["MoldauJobGone", "MoldauNodeGone"])
+    expect_alerts(folder, [first, second], ["MoldauNodeGone"], 'node_id="2"')
+    expect_alerts(folder, [first, second], [], 'node_id!="2"')
+    expect_alerts(folder, [target(2, stays, 1, "other"), second], ["MoldauNodeGone"])
+    expect_alerts(folder, [first, second | {"up": f"1 1 0x{MINUTES}"}], ["MoldauDown"])
+    expect_alerts(folder, [first, second, target(2, appears)], [])
+    expect_alerts(folder, [target(1, stays, 1), second], [])
+    expect_alerts(folder, [target(1, stays, 1), target(1, vanishes, cluster="")], [])
+    expect_alerts(folder, [{"up": vanishes.format(1)}], [])
+
+
 def test_the_rules_cover_the_manual(folder):
     manual = (ROOT / "docs/reference/metrics.md").read_text()
     advised = re.findall(r"^\| `(Moldau\w+)`", manual, re.M)
@@ -347,7 +368,7 @@ def test_the_rules_cover_the_manual(folder):
     ill |= {f'moldau_limit_{part}{{limit="{limit}"}}': 1 for part in ("used", "max")
             for limit in ("max.connections", "moldau.answer.bytes")}
     folder.mkdir(parents=True, exist_ok=True)
-    expect_alerts(folder, [ill], advised)
+    expect_alerts(folder, [ill], [name for name in advised if not name.endswith("Gone")])
     foreign = {"up": 0, "process_open_fds": 9, "process_max_fds": 10}
     audited = {"moldau_audit_waiting": 6,
                'moldau_audit_entries_total{kind="login"}': f"0+1000x{MINUTES}"}

@@ -16,6 +16,37 @@ groups:
             Scrapes of a node or an edge fail for 5 minutes. Unless the job is named moldau, the
             alert ends after a day.
           manual: "moldau help broker-away"
+      - alert: MoldauJobGone
+        # Service discovery drops a target that has no address, and then there is no up == 0.
+        expr: >-
+          group by (job) (last_over_time(moldau_limit_max{limit="max.connections"}[1d]))
+          unless on (job) up
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The job {{ $labels.job }} has lost all its targets."
+          description: >-
+            For 5 minutes, a job that had nodes or edges has no target, as when no pod can be
+            scheduled. The alert ends after a day.
+          manual: "moldau help broker-away"
+      - alert: MoldauNodeGone
+        # A node is known by its id, since a new pod has a new address. One whose scrapes fail has
+        # MoldauDown. One that was removed is not missed once all others are scraped.
+        expr: >-
+          group by (job, cluster_id, node_id) (last_over_time(moldau_node_info{cluster_id!=""}[1d])
+          unless on (cluster_id, node_id) moldau_node_info unless on (job, instance) up == 0)
+          unless on (cluster_id)
+          count by (cluster_id) (group by (cluster_id, node_id) (moldau_node_info))
+          >= max by (cluster_id)
+          (moldau_node_info * on (job, instance) group_left () moldau_cluster_nodes)
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.node_id }} of cluster {{ $labels.cluster_id }} is no target."
+          description: >-
+            For 10 minutes, a node that its cluster still counts is missing from Prometheus'
+            targets, so it has no other alert. This one ends after a day.
+          manual: "moldau help broker-away"
       - alert: MoldauProblem
         expr: moldau_problems{kind!~"under-replicated|voter-behind|.*-expiring"} > 0
         for: 2m
@@ -130,7 +161,9 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The group {{ $labels.group }} is behind in {{ $labels.topic }}."
+          summary: >-
+            {{ if $labels.group }}The group {{ $labels.group }} is behind in {{ $labels.topic }}.
+            {{- else }}A group is behind. Run moldau check.{{ end }}
           description: >-
             A group is more than 5 minutes behind, for 10 minutes. An abandoned group fires until
             its offsets expire, or until you delete it.
@@ -139,7 +172,7 @@ groups:
         expr: moldau_stable_offset_held_seconds > 900
         labels: {severity: warning}
         annotations:
-          summary: "An open transaction holds back consumers of {{ $labels.topic }}."
+          summary: 'An open transaction holds back consumers of {{ or $labels.topic "a topic" }}.'
           description: >-
             A transaction has kept read_committed consumers waiting for 15 minutes. moldau txn
             describe names its owner, or says that it hangs.
@@ -152,7 +185,9 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "The link {{ $labels.link }} is behind. Run moldau link describe."
+          summary: >-
+            {{ if $labels.link }}The link {{ $labels.link }}{{ else }}A link{{ end }} is behind.
+            Run moldau link describe.
           description: >-
             For 2 minutes, a link or the cut at which a failover would end is more than 60 s behind,
             or the link has refused or stopped a topic. A failover would lose what is not copied.
