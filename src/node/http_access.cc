@@ -70,6 +70,11 @@ rt::Task<HttpAdmission> log_in_by_header(BrokerServices* broker, const HttpCalle
   if (result) context.principal = *result;
   broker->shard(0).audit().login(context, mechanism, result ? "" : result.error());
   if (result) co_return context.principal;
+  if (is_undecided(result.error())) {
+    co_return refuse_http(
+        kHttpUnavailable,
+        "The node lacks the identity provider's keys, and cannot check the token. Try again.");
+  }
   co_return std::unexpected(HttpRefusal{.status = kHttpUnauthorized,
                                         .text = "The login has failed.",
                                         .of_token = mechanism == "Bearer"});

@@ -5,9 +5,9 @@
 #include <limits>
 
 #include <boost/asio/buffer.hpp>
-#include <boost/beast/http/empty_body.hpp>
-#include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/basic_parser.hpp>
 #include <boost/beast/http/status.hpp>
+#include <boost/version.hpp>
 
 #include "base/hex_text.h"
 #include "base/text.h"
@@ -26,6 +26,37 @@ void append_header(std::string& head, std::string_view name, std::string_view va
   head.append("\r\n").append(name).append(": ");
   for (const char c : value) head += static_cast<unsigned char>(c) < ' ' || c == 0x7f ? ' ' : c;
 }
+
+// Not Beast's request_parser: that throws on a field of more than 64 KiB, such as a large token.
+class HeadParser final : public boost::beast::http::basic_parser<true> {
+ public:
+  HttpRequest request;
+  int version = 0;
+
+ private:
+  using Text = boost::beast::string_view;
+  using Error = boost::beast::error_code;
+
+  void on_request_impl(boost::beast::http::verb, Text method, Text target, int number,
+                       Error&) override {
+    request.method = std::string(method);
+    request.target = std::string(target);
+    version = number;
+  }
+  void on_field_impl(boost::beast::http::field, Text name, Text value, Error&) override {
+    request.headers.push_back({base::lower(std::string(name)), std::string(value)});
+  }
+#if BOOST_VERSION >= 109000
+  void on_trailer_field_impl(boost::beast::http::field, Text, Text, Error&) override {}
+#endif
+  void on_response_impl(int, Text, int, Error&) override {}
+  void on_header_impl(Error&) override {}
+  void on_body_init_impl(const boost::optional<std::uint64_t>&, Error&) override {}
+  std::size_t on_body_impl(Text, Error&) override { return 0; }
+  void on_chunk_header_impl(std::uint64_t, Text, Error&) override {}
+  std::size_t on_chunk_body_impl(std::uint64_t, Text, Error&) override { return 0; }
+  void on_finish_impl(Error&) override {}
+};
 
 }  // namespace
 
@@ -86,14 +117,11 @@ std::optional<std::vector<HttpHeader>> match_path(std::string_view pattern, std:
 
 HttpParse parse_request(std::string_view bytes, HttpRequest& into) {
   namespace http = boost::beast::http;
-  // Beast throws for a name or a value whose size does not fit 16 bits.
-  constexpr std::size_t kParsedBytesMax = std::size_t{64} << 10;
   const std::string_view lines = bytes.substr(0, bytes.find(kHeadEnd));
-  if (lines.size() > kParsedBytesMax ||
-      static_cast<std::size_t>(std::ranges::count(lines, '\n')) >= kHeadLinesMax) {
+  if (static_cast<std::size_t>(std::ranges::count(lines, '\n')) >= kHeadLinesMax) {
     return HttpParse::kTooLarge;
   }
-  http::request_parser<http::empty_body> parser;
+  HeadParser parser;
   parser.header_limit(std::numeric_limits<std::uint32_t>::max());
   parser.body_limit(std::numeric_limits<std::uint64_t>::max());
   boost::system::error_code error;
@@ -101,18 +129,13 @@ HttpParse parse_request(std::string_view bytes, HttpRequest& into) {
   if (error == http::error::need_more) return HttpParse::kNeedMore;
   if (error) return HttpParse::kBad;
   if (!parser.is_header_done()) return HttpParse::kNeedMore;
-  into = {.method = std::string(parser.get().method_string()),
-          .target = std::string(parser.get().target()),
-          .headers = {},
-          .head_bytes = used,
-          .content_length = parser.content_length().value_or(0),
-          .chunked = parser.chunked(),
-          .keep_alive = parser.keep_alive() && parser.get().version() > 10};
-  for (const auto& field : parser.get()) {
-    into.headers.push_back(
-        {base::lower(std::string(field.name_string())), std::string(field.value())});
+  into = std::move(parser.request);
+  into.head_bytes = used;
+  into.content_length = parser.content_length().value_or(0);
+  into.chunked = parser.chunked();
+  into.keep_alive = parser.keep_alive() && parser.version > 10;
+  for (const HttpHeader& header : into.headers) {
     // A proxy in front might see the body end elsewhere.
-    const HttpHeader& header = into.headers.back();
     if (header.name == "transfer-encoding" && base::lower(header.value) != "chunked") {
       return HttpParse::kBad;
     }

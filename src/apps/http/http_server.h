@@ -23,8 +23,8 @@
 
 namespace moldau::console {
 
-// Of the head. It holds a bearer token as large as a Kafka listener takes by default.
-inline constexpr std::size_t kRequestBytesMax = std::size_t{64} << 10;
+// Of the head. It holds a bearer token that lists thousands of groups.
+inline constexpr std::size_t kRequestBytesMax = std::size_t{128} << 10;
 // A head without a large token has no more.
 inline constexpr std::size_t kShortHeadBytes = 8192;
 inline constexpr std::size_t kConnectionsMax = 64;

@@ -19,6 +19,14 @@ TEST(HttpTest, HeadIsDoneWhenItsEmptyLineIsThere) {
   EXPECT_EQ(request.target, "/metrics?x=1");
 }
 
+TEST(HttpTest, AFieldMayHoldALargeToken) {
+  const std::string value = "Bearer " + std::string(100'000, 'x');
+  HttpRequest request;
+  EXPECT_EQ(parse_request("GET / HTTP/1.1\r\nAuthorization:  " + value + " \r\n\r\n", request),
+            HttpParse::kDone);
+  EXPECT_TRUE(request.header("authorization") == value);
+}
+
 TEST(HttpTest, WhatIsNoRequestIsBad) {
   HttpRequest request;
   for (const std::string_view bytes :

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "rt/sleep.h"
 
 namespace moldau::broker {
@@ -11,14 +12,22 @@ namespace {
 
 constexpr base::Duration kEmptyKeySetFresh = std::chrono::seconds(10);
 
+bool is_in_a_file(const KeySetSettings& settings) {
+  return settings.request.url.scheme == security::ProviderUrl::Scheme::kFile;
+}
+
 struct KeySetSource {
   rt::Task<rt::Leased<security::SigningKeys>> operator()(rt::Loop* loop,
                                                          rt::StopToken token) const {
     const std::string text = CO_TRY(co_await fetch(loop, settings.request, token));
     auto keys = security::parse_key_set(text);
     if (!keys) {
+      // A proxy may serve a page of its own, with the status 200, while the provider is down.
+      const bool is_page =
+          !is_in_a_file(settings) && !base::trim(text, base::kWhitespace).starts_with('{');
       co_return std::unexpected("cannot use " + settings.request.url.to_string() + ": " +
-                                std::string(keys.error()));
+                                std::string(keys.error()) +
+                                (is_page ? security::kTemporaryMark : ""));
     }
     rt::Lease<security::SigningKeys> lease{
         .value = std::make_shared<const security::SigningKeys>(std::move(*keys)),
@@ -45,24 +54,29 @@ KeySet hold_key_set(const std::string& listener, const KeySetSettings& settings,
            .pause_min = settings.backoff,
            .pause_max = std::clamp<base::Duration>(settings.backoff_max, std::chrono::seconds(1),
                                                    settings.refresh)},
-          KeySetSource{.settings = settings, .fetch = fetch}};
+          KeySetSource{.settings = settings, .fetch = fetch},
+          // Until a fetch succeeds nobody can log in, which is as grave as an expiry.
+          {.value = nullptr,
+           .ends = base::Timestamp(0),
+           .ending = "no key has been fetched yet, so the key set"}};
 }
 
 rt::Task<std::expected<void, std::string>> load_key_set(rt::Loop* loop, KeySet set,
                                                         KeySetSettings settings,
                                                         rt::StopToken token) {
-  const bool is_file = settings.request.url.scheme == security::ProviderUrl::Scheme::kFile;
   const base::Instant end = loop->now() + settings.backoff_max;
   for (;;) {
     const auto keys = co_await set.get(loop, token);
-    if (keys && !(*keys)->empty()) co_return {};
-    const std::string why = keys ? "cannot use " + settings.request.url.to_string() +
-                                       ": it has no signing key that is RSA with 2048 bits or "
-                                       "more, or on P-256, P-384 or P-521"
-                                 : keys.error();
-    if (keys) set.discard(why);
-    if (is_file || set.due_at() > end) co_return std::unexpected(why);
-    if (!co_await rt::sleep_until(*loop, set.due_at(), token)) co_return std::unexpected(why);
+    if (keys && (*keys)->empty() && is_in_a_file(settings)) {
+      co_return std::unexpected("cannot use " + settings.request.url.to_string() +
+                                ": it has no signing key that is RSA with 2048 bits or more, or on "
+                                "P-256, P-384, P-521, Ed25519 or Ed448");
+    }
+    if (keys || security::may_be_temporary(keys.error())) co_return {};
+    if (is_in_a_file(settings) || set.due_at() > end ||
+        !co_await rt::sleep_until(*loop, set.due_at(), token)) {
+      co_return std::unexpected(keys.error());
+    }
   }
 }
 

@@ -19,7 +19,8 @@ using KeySet = rt::Credential<security::SigningKeys>;
 
 [[nodiscard]] KeySet hold_key_set(const std::string& listener, const KeySetSettings& settings,
                                   FetchFromProvider fetch);
-// For the start, which waits for a provider as long as the settings say, and needs a key.
+// For the start. It fails if the settings are wrong: a file has no key, or the provider rejects the
+// request or serves something else. A provider that is down is no error: the set then reports it.
 rt::Task<std::expected<void, std::string>> load_key_set(rt::Loop* loop, KeySet set,
                                                         KeySetSettings settings,
                                                         rt::StopToken token);

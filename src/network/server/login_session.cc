@@ -332,8 +332,13 @@ rt::Task<LoginSession::Step> LoginSession::scram_step(security::ScramMechanism m
 rt::Task<LoginSession::Step> LoginSession::bearer_step(std::string message) {
   const auto hello = security::parse_bearer_hello(message);
   if (!hello) co_return Step{.failure = "its OAUTHBEARER message is malformed"};
-  auto bearer =
-      co_await processor_->logins().bearer_of(&processor_->loop(), logins_, hello->token.reveal());
+  auto bearer = co_await processor_->logins().bearer_of(
+      &processor_->loop(), logins_, hello->token.reveal(), rt::StopToken(stop_));
+  // Clients give up after an error, and try again after a closed connection.
+  if (!bearer && is_undecided(bearer.error())) {
+    co_return Step{.failure = stop_.stop_requested() ? "" : std::string(bearer.error()),
+                   .unavailable = true};
+  }
   if (!bearer) {
     token_refusal_ = bearer.error();
     co_return Step{.reply = std::string(kInvalidToken)};

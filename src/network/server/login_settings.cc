@@ -185,6 +185,10 @@ LoginRead read_bearer_rules(const MechanismKeys& keys, const security::JaasEntry
       .refresh = at_least("sasl.oauthbearer.jwks.endpoint.refresh.ms", 1s),
       .backoff = at_least("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", 10ms),
       .backoff_max = keys.time("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms")};
+  if (!keys.set("sasl.server.max.receive.size")) {
+    settings.frame_bytes_max =
+        static_cast<std::size_t>(keys.number("sasl.server.max.receive.size"));
+  }
   security::BearerRules& rules = settings.bearer_rules;
   const std::string issuer = keys.text("sasl.oauthbearer.expected.issuer");
   if (!issuer.empty()) rules.issuer = issuer;
@@ -226,7 +230,9 @@ LoginRead read_keytab_and_rules(const MechanismKeys& keys, const security::JaasE
     return std::unexpected(std::string(security::kKerberosRulesKey) + ": " + rules.error());
   settings.keytab = std::move(keytab);
   settings.kerberos_rules = std::move(*rules);
-  if (!keys.set("sasl.server.max.receive.size")) settings.frame_bytes_max = kKerberosFrameBytesMax;
+  if (!keys.set("sasl.server.max.receive.size")) {
+    settings.frame_bytes_max = std::max(settings.frame_bytes_max, kKerberosFrameBytesMax);
+  }
   return {};
 }
 

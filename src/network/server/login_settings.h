@@ -22,8 +22,8 @@
 
 namespace moldau::broker {
 
-// Of a frame before the login, unless sasl.server.max.receive.size is set. Kafka's default is 512
-// KiB, which no mechanism needs.
+// Of a frame before the login, unless sasl.server.max.receive.size is set. Only OAUTHBEARER needs
+// Kafka's default of 512 KiB, and has it: a token may list thousands of groups.
 inline constexpr std::size_t kLoginFrameBytesMax = std::size_t{64} << 10;
 // The same with GSSAPI: Active Directory lists a user's groups in the ticket, in up to 64 KiB.
 inline constexpr std::size_t kKerberosFrameBytesMax = std::size_t{128} << 10;

@@ -40,6 +40,22 @@ TEST(LoginSettings, KerberosKeysCountOnlyWithGssapi) {
   EXPECT_FALSE(read().value().keytab);
 }
 
+TEST(LoginSettings, OnlyTokensGetKafkasLargeFrames) {
+  config::Layers layers;
+  const auto most = [&] {
+    return login_settings_of(layers, JaasFile(), "A").value().frame_bytes_max;
+  };
+  layers.file["sasl.oauthbearer.jwks.endpoint.url"] = "file:/keys";
+  layers.file["sasl.oauthbearer.expected.issuer"] = "idp";
+  layers.file["sasl.oauthbearer.expected.audience"] = "kafka";
+  layers.file["sasl.enabled.mechanisms"] = "SCRAM-SHA-512";
+  EXPECT_EQ(most(), kLoginFrameBytesMax);
+  layers.file["sasl.enabled.mechanisms"] = "SCRAM-SHA-512,OAUTHBEARER";
+  EXPECT_EQ(most(), 524'288U);
+  layers.file["sasl.server.max.receive.size"] = "9000";
+  EXPECT_EQ(most(), 9'000U);
+}
+
 TEST(LoginSettings, TheShorterSessionLimitOfEachMechanismCounts) {
   config::Layers layers;
   layers.file["listener.name.edges.plain.connections.max.reauth.ms"] = "5000";

@@ -25,6 +25,10 @@ namespace {
 
 using security::ScramMechanism;
 constexpr std::string_view kWrongUserOrPassword = "the user is unknown or the password is wrong";
+constexpr std::string_view kKeySetUnavailable =
+    "no key fits the token, and the key set cannot be fetched: see moldau check";
+constexpr std::string_view kTooManyKeyWaiters =
+    "no key fits the token, and too many logins wait for the next fetch of the key set";
 
 rt::Task<JaasFile> read_jaas_file(rt::Loop* loop, std::string path) {
   const std::string start = "the JAAS file " + path;
@@ -42,8 +46,21 @@ bool has_unusable_listener(const config::Layers& layers, const std::string& list
          !config::load_anew(layers).ok();
 }
 
-rt::Task<> refresh_key_set(rt::Scope* scope, KeySet set) {
+// False when the node stops.
+rt::Task<bool> refresh_key_set(rt::Scope* scope, KeySet set) {
   co_await set.refresh(&scope->loop(), scope->token());
+  co_return !scope->stop_requested();
+}
+
+rt::Task<BearerResult> check_with_held_keys(rt::Loop* loop, ListenerLoginsRef listener,
+                                            std::string token) {
+  co_return co_await rt::run_work(
+      *loop, [listener, text = std::move(token), now = loop->wall_now()] {
+        const auto keys = listener->key_set->held();
+        const security::SigningKeys none;
+        return security::check_bearer_token(text, keys ? *keys : none,
+                                            listener->settings.bearer_rules, now);
+      });
 }
 
 bool nodes_use_kerberos_at(const config::BrokerConfig& config, const ListenerLogins& listener) {
@@ -88,6 +105,10 @@ rt::Task<> notify_login_waiters(rt::Signal* changed) {
 }
 
 }  // namespace
+
+bool is_undecided(std::string_view bearer_error) {
+  return bearer_error == kKeySetUnavailable || bearer_error == kTooManyKeyWaiters;
+}
 
 bool ListenerLogins::knows_plain(const std::string& user, std::string_view password) const {
   const auto found = settings.plain_users.find(user);
@@ -500,18 +521,29 @@ rt::Task<ScramAccount> Logins::scram_account(rt::Loop* loop, ListenerKind listen
   co_return account;
 }
 
-rt::Task<std::expected<security::Bearer, std::string_view>> Logins::bearer_of(
-    rt::Loop* loop, ListenerLoginsRef listener, std::string token) {
-  for (bool refreshed = false;; refreshed = true) {
-    auto bearer = co_await rt::run_work(*loop, [listener, token, now = loop->wall_now()] {
-      const auto keys = listener->key_set->held();
-      const security::SigningKeys none;
-      return security::check_bearer_token(token, keys ? *keys : none,
-                                          listener->settings.bearer_rules, now);
-    });
-    if (bearer || refreshed || bearer.error() != security::kUnknownSigningKey) co_return bearer;
-    co_await rt::call(*loop, *options_.loops.front(), refresh_key_set(&scope_, *listener->key_set));
+rt::Task<BearerResult> Logins::bearer_of(rt::Loop* loop, ListenerLoginsRef listener,
+                                         std::string token, rt::StopToken stop) {
+  const KeySet set = *listener->key_set;
+  const std::uint64_t begun = set.reads_begun();
+  Allowance::Charge waiting;
+  for (;;) {
+    // A fetch that began before the token came may have missed its key.
+    const bool is_fetched = set.reads_ended() > begun;
+    BearerResult bearer = co_await check_with_held_keys(loop, listener, token);
+    if (bearer || bearer.error() != security::kUnknownSigningKey) co_return bearer;
+    // Without any keys the set is fetched every second, and no login needs to ask for that.
+    if ((is_fetched || set.held() == nullptr) && !set.report().failure.empty()) break;
+    if (is_fetched) co_return bearer;
+    if (!waiting) {
+      const std::size_t places = std::min(1 + token.size() / kKeyWaiterBytes, kKeyWaitersMax);
+      waiting = key_waiters_.try_take(places, kKeyWaitersMax);
+    }
+    if (!waiting) co_return std::unexpected(kTooManyKeyWaiters);
+    if (!co_await rt::sleep_until(*loop, std::max(loop->now(), set.refresh_at()), stop)) break;
+    // Not with `stop`: a client that leaves must not cancel the fetch that others wait for.
+    if (!co_await rt::call(*loop, *options_.loops.front(), refresh_key_set(&scope_, set))) break;
   }
+  co_return std::unexpected(kKeySetUnavailable);
 }
 
 rt::Task<LoginResult> Logins::check_password(rt::Loop* loop, std::string user,
@@ -548,11 +580,22 @@ rt::Task<LoginResult> Logins::check_password(rt::Loop* loop, std::string user,
 rt::Task<LoginResult> Logins::check_bearer(rt::Loop* loop, std::string token) {
   std::string_view why = "no listener has the mechanism OAUTHBEARER";
   const std::vector<ListenerLoginsRef> listeners = for_http();
+  // A token that one listener takes must not wait for the key set of another.
+  std::vector<ListenerLoginsRef> lack_the_key;
   for (const ListenerLoginsRef& listener : listeners) {
     if (listener->key_set == nullptr) continue;
-    auto bearer = co_await bearer_of(loop, listener, token);
+    auto bearer = co_await check_with_held_keys(loop, listener, token);
     if (bearer) co_return Principal{.type = "User", .name = std::move(bearer->subject)};
     why = bearer.error();
+    if (why == security::kUnknownSigningKey &&
+        std::ranges::count(lack_the_key, listener->key_set, &ListenerLogins::key_set) == 0) {
+      lack_the_key.push_back(listener);
+    }
+  }
+  for (const ListenerLoginsRef& listener : lack_the_key) {
+    auto bearer = co_await bearer_of(loop, listener, token, {});
+    if (bearer) co_return Principal{.type = "User", .name = std::move(bearer->subject)};
+    if (!is_undecided(why)) why = bearer.error();
   }
   co_await rt::sleep_for(*loop, times_.failure_delay);
   co_return std::unexpected(std::string(why));

@@ -26,6 +26,7 @@
 #include "rt/sync.h"
 #include "security/scram.h"
 #include "server/account.h"
+#include "server/allowance.h"
 #include "server/key_set.h"
 #include "server/login_settings.h"
 #include "server/request_context.h"
@@ -40,6 +41,16 @@ namespace moldau::broker {
 
 // The error is the reason, for the log and never for the client; it holds no secret.
 using LoginResult = std::expected<Principal, std::string>;
+
+using BearerResult = std::expected<security::Bearer, std::string_view>;
+
+// How many logins may wait for the next fetch of a key set. A token counts once for each
+// kKeyWaiterBytes, because its frame stays in memory.
+inline constexpr std::size_t kKeyWaitersMax = 512;
+inline constexpr std::size_t kKeyWaiterBytes = std::size_t{4} << 10;
+
+// True if the error leaves open whether the token is good. The client is then to try again.
+[[nodiscard]] bool is_undecided(std::string_view bearer_error);
 
 class ListenerKeytab;
 
@@ -157,9 +168,9 @@ class Logins {
   rt::Task<ScramAccount> scram_account(rt::Loop* loop, ListenerKind listener,
                                        security::ScramMechanism mechanism, std::string user,
                                        bool by_token);
-  rt::Task<std::expected<security::Bearer, std::string_view>> bearer_of(rt::Loop* loop,
-                                                                        ListenerLoginsRef listener,
-                                                                        std::string token);
+  // A token that fits no key waits for the next fetch of the key set, or until `stop`.
+  rt::Task<BearerResult> bearer_of(rt::Loop* loop, ListenerLoginsRef listener, std::string token,
+                                   rt::StopToken stop);
 
   // For HTTP, which takes the users of the listeners for clients; of a node that has none, those of
   // the controller listeners. A failure returns late.
@@ -202,6 +213,7 @@ class Logins {
   rt::Published<ByListener> listeners_;
   rt::Published<std::map<std::string, SessionLimits>> session_limits_;  // by listener
   std::atomic<std::uint64_t> version_{0};
+  Allowance key_waiters_;
   bool watched_ = false;
   std::atomic<bool> current_{true};
   std::atomic<base::Instant> current_at_;

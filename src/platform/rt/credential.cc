@@ -108,6 +108,7 @@ void CredentialCell::put(Loop& loop, Leased<void> read) {
 
 Task<bool> CredentialCell::read(Loop* loop, StopToken token) {
   if (reading_.exchange(true)) co_return false;
+  ++reads_begun_;
   Leased<void> leased = co_await source_->read(loop, token);
   if (leased || !token.stop_requested()) {
     put(*loop, std::move(leased));
@@ -115,6 +116,7 @@ Task<bool> CredentialCell::read(Loop* loop, StopToken token) {
     // The caller has given up on a source that hangs. The next one is to get the valid value.
     due_at_ = loop->now() + terms_.pause_max;
   }
+  ++reads_ended_;
   reading_ = false;
   co_return true;
 }

@@ -9,6 +9,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <expected>
 #include <memory>
 #include <optional>
@@ -71,6 +72,9 @@ class CredentialCell : public std::enable_shared_from_this<CredentialCell> {
   void doubt();
   void discard(std::string why);
   [[nodiscard]] base::Instant due_at() const { return due_at_; }
+  [[nodiscard]] base::Instant refresh_at() const { return refresh_at_; }
+  [[nodiscard]] std::uint64_t reads_begun() const { return reads_begun_; }
+  [[nodiscard]] std::uint64_t reads_ended() const { return reads_ended_; }
   [[nodiscard]] CredentialReport report() const;
 
   // Returns true only to the first caller, which must then run keep(). It is always false for a
@@ -96,6 +100,8 @@ class CredentialCell : public std::enable_shared_from_this<CredentialCell> {
   Published<State> state_;
   std::atomic<base::Instant> due_at_{base::Instant{base::Duration::min()}};
   std::atomic<base::Instant> refresh_at_{base::Instant{base::Duration::min()}};
+  std::atomic<std::uint64_t> reads_begun_{0};
+  std::atomic<std::uint64_t> reads_ended_{0};
   std::atomic<bool> reading_{false};
   std::atomic<bool> enrolled_{false};
   std::atomic<bool> kept_{false};
@@ -129,6 +135,11 @@ class Credential {
   // Reads the source now, because a peer seems to know a newer value. It does so at most once in
   // kRefreshPauseMin.
   Task<> refresh(Loop* loop, StopToken token) const { co_await cell_->refresh(loop, token); }
+  // Until then refresh() does nothing.
+  [[nodiscard]] base::Instant refresh_at() const { return cell_->refresh_at(); }
+  // Once reads_ended() exceeds an earlier reads_begun(), a whole read has run since that call.
+  [[nodiscard]] std::uint64_t reads_begun() const { return cell_->reads_begun(); }
+  [[nodiscard]] std::uint64_t reads_ended() const { return cell_->reads_ended(); }
   // Stores the result of a read that the holder has made itself.
   void put(Loop& loop, Leased<T> read) const { cell_->put(loop, erase_read(std::move(read))); }
   // Reports that one of several peers has rejected the value. The value stays in use, and the

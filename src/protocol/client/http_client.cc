@@ -31,9 +31,13 @@ rt::Task<std::expected<rt::ConnectionPtr, HttpError>> connect_http(rt::Loop* loo
   auto secured = co_await loop->net().start_tls(
       std::move(*connection), call->tls,
       {.host = call->server.host, .timeout = call->connect_timeout}, token);
-  if (!secured)
-    co_return std::unexpected(HttpError{HttpError::Kind::kTls, secured.error().message});
-  co_return std::move(*secured);
+  if (secured) co_return std::move(*secured);
+  using Kind = rt::TlsError::Kind;
+  const Kind kind = secured.error().kind;
+  co_return std::unexpected(
+      HttpError{.kind = HttpError::Kind::kTls,
+                .cause = secured.error().message,
+                .interrupted = kind == Kind::kSilent || kind == Kind::kBroken});
 }
 
 using HttpOutcome = std::expected<HttpReply, HttpError>;

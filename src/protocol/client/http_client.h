@@ -42,6 +42,7 @@ struct HttpError {
   Kind kind;
   std::string cause;  // the runtime's message, for the first three kinds
   std::size_t received_bytes = 0;
+  bool interrupted = false;  // with kTls: the server left or fell silent, and rejected nothing
 };
 
 // A response of any status is a success.

@@ -8,7 +8,6 @@
 #include "base/text.h"
 #include "client/channel.h"
 #include "client/kerberos_tickets.h"
-#include "client/provider_fetch.h"
 #include "rt/work.h"
 #include "security/sasl_messages.h"
 #include "wire/sasl_authenticate_request.h"

@@ -1,5 +1,5 @@
 // Fetches a key set or a token from an identity provider, or reads it from a file. One connection
-// for each fetch; redirects are not followed. Any loop.
+// for each request. Only a GET follows redirects: a POST carries the client's secret. Any loop.
 #pragma once
 
 #include <expected>
@@ -12,10 +12,9 @@
 
 namespace moldau::client {
 
-// The body of the response, or the content of the file. The error is a clause without secrets.
+// The body of the response, or the content of the file. The error is a clause without secrets,
+// for security::may_be_temporary() to judge.
 rt::Task<std::expected<std::string, std::string>> fetch_from_provider(
     rt::Loop* loop, security::ProviderRequest request, rt::StopToken token);
-// For a text that ends with such an error: whether the same request may succeed later.
-[[nodiscard]] bool may_be_temporary(const std::string& error);
 
 }  // namespace moldau::client

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <map>
 #include <optional>
 #include <string>
@@ -16,6 +17,14 @@ namespace moldau::security {
 
 // Of a key set or a token, with what surrounds it.
 inline constexpr std::size_t kProviderResponseBytesMax = std::size_t{1} << 20;
+// In one fetch of a key set.
+inline constexpr int kProviderRedirectsMax = 5;
+
+// Ends the error of a request that may succeed later, such as while the provider is down.
+inline constexpr const char* kTemporaryMark = " (this may be temporary)";
+[[nodiscard]] inline bool may_be_temporary(std::string_view error) {
+  return error.ends_with(kTemporaryMark);
+}
 
 struct ProviderUrl {
   enum class Scheme : std::uint8_t { kFile, kHttp, kHttps };
@@ -41,6 +50,10 @@ struct ProviderRequest {
   base::Duration read_timeout = std::chrono::seconds(10);
 
   [[nodiscard]] std::string to_http() const;
+  // The request that follows a redirect to `location`. It never leads to a file or from https to
+  // http, and takes no credentials to another server. The error is a clause.
+  [[nodiscard]] std::expected<ProviderRequest, std::string> redirected(
+      std::string_view location) const;
   friend bool operator==(const ProviderRequest&, const ProviderRequest&) = default;
 };
 

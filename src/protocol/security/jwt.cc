@@ -14,6 +14,7 @@
 #include <openssl/rsa.h>
 
 #include "base/base64.h"
+#include "base/result.h"
 #include "base/text.h"
 #include "security/sasl_text.h"
 
@@ -22,7 +23,7 @@ namespace moldau::security {
 struct SigningKey {
   std::string id;
   std::vector<std::string> algorithms;
-  std::size_t coordinate_bytes = 0;  // of a curve; 0 for RSA
+  std::size_t coordinate_bytes = 0;  // of an ECDSA curve; else 0
   std::shared_ptr<EVP_PKEY> key;
 };
 
@@ -57,8 +58,10 @@ std::string jwt_text(const boost::json::value* value) {
 std::string jwt_text(const JwtObject& object, std::string_view name) {
   return jwt_text(object.if_contains(name));
 }
+// Some providers write a key's numbers in plain base64, and Kafka takes that too.
 std::string jwt_bytes(const JwtObject& object, std::string_view name) {
-  return base::from_base64_url(jwt_text(object, name)).value_or("");
+  const std::string text = jwt_text(object, name);
+  return base::from_base64_url(text).value_or(base::from_base64(text).value_or(""));
 }
 
 std::optional<base::Timestamp> jwt_time(const JwtObject& claims, std::string_view name) {
@@ -118,14 +121,35 @@ void read_curve_key(const JwtObject& json, OSSL_PARAM_BLD* builder, SigningKey& 
   }
 }
 
+// RFC 8037. RFC 9864 names the algorithm after the curve.
+void read_edwards_key(const JwtObject& json, OSSL_PARAM_BLD* builder, SigningKey& key) {
+  const std::string curve = jwt_text(json, "crv");
+  const std::string point = jwt_bytes(json, "x");
+  if ((curve != "Ed25519" && curve != "Ed448") || point.empty()) return;
+  OSSL_PARAM_BLD_push_octet_string(builder, OSSL_PKEY_PARAM_PUB_KEY, point.data(), point.size());
+  key.key = jwt_public_key(curve.c_str(), builder);
+  key.algorithms = {"EdDSA", curve};
+}
+
+bool is_for_signatures(const JwtObject& json) {
+  if (json.contains("use") && jwt_text(json, "use") != "sig") return false;
+  const boost::json::value* operations = json.if_contains("key_ops");
+  if (operations == nullptr) return true;
+  const auto* list = operations->if_array();
+  return list != nullptr && std::any_of(list->begin(), list->end(), [](const auto& operation) {
+           return jwt_text(&operation) == "verify";
+         });
+}
+
 // Null for one that is of no use.
 std::shared_ptr<const SigningKey> read_signing_key(const JwtObject& json) {
   const JwtOwned<OSSL_PARAM_BLD> builder(OSSL_PARAM_BLD_new(), &OSSL_PARAM_BLD_free);
-  if (!builder || (json.contains("use") && jwt_text(json, "use") != "sig")) return nullptr;
+  if (!builder || !is_for_signatures(json)) return nullptr;
   auto key = std::make_shared<SigningKey>();
   key->id = jwt_text(json, "kid");
   if (jwt_text(json, "kty") == "RSA") read_rsa_key(json, builder.get(), *key);
   if (jwt_text(json, "kty") == "EC") read_curve_key(json, builder.get(), *key);
+  if (jwt_text(json, "kty") == "OKP") read_edwards_key(json, builder.get(), *key);
   ERR_clear_error();
   if (json.contains("alg")) {
     std::erase_if(key->algorithms, [&](const auto& name) { return name != jwt_text(json, "alg"); });
@@ -151,7 +175,9 @@ std::string ecdsa_der(std::string_view signature, std::size_t coordinate_bytes) 
 bool is_signed_by(const SigningKey& key, std::string_view algorithm, std::string_view content,
                   std::string signature) {
   if (key.coordinate_bytes > 0) signature = ecdsa_der(signature, key.coordinate_bytes);
-  const EVP_MD* digest = algorithm.ends_with("256")   ? EVP_sha256()
+  // EdDSA hashes the content by itself.
+  const EVP_MD* digest = algorithm.starts_with("Ed")  ? nullptr
+                         : algorithm.ends_with("256") ? EVP_sha256()
                          : algorithm.ends_with("384") ? EVP_sha384()
                                                       : EVP_sha512();
   const JwtOwned<EVP_MD_CTX> context(EVP_MD_CTX_new(), &EVP_MD_CTX_free);
@@ -233,26 +259,25 @@ std::expected<Bearer, std::string_view> check_bearer_token(std::string_view toke
   const std::string algorithm = jwt_text(header, "alg");
   if (algorithm.empty() || !signature) return std::unexpected(kNoJwt);
   if (!algorithm.starts_with("RS") && !algorithm.starts_with("PS") &&
-      !algorithm.starts_with("ES")) {
-    return std::unexpected("the token is not signed with RSA or ECDSA");
+      !algorithm.starts_with("ES") && !algorithm.starts_with("Ed")) {
+    return std::unexpected("the token is not signed with RSA, ECDSA or EdDSA");
   }
   if (header.contains("crit")) return std::unexpected("the token has critical extensions");
+  // Before the signature, so that an expired or foreign token causes no fetch of the key set.
+  Bearer bearer =
+      TRY(check_claims(jwt_object(base::from_base64_url(parts[1]).value_or("")), rules, now));
   const std::string id = jwt_text(header, "kid");
   const std::string_view content = token.substr(0, token.rfind('.'));
-  std::string_view why = kUnknownSigningKey;
   // A token without a key id must not cost a check for each key of a large set.
   int tries_left = 4;
   for (const auto& key : keys) {
     if (!id.empty() && key->id != id) continue;
     if (std::ranges::find(key->algorithms, algorithm) == key->algorithms.end()) continue;
-    if (is_signed_by(*key, algorithm, content, *signature)) {
-      return check_claims(jwt_object(base::from_base64_url(parts[1]).value_or("")), rules, now);
-    }
-    // Without an id, a new key looks like a wrong signature.
-    if (!id.empty()) why = "the token's signature is wrong";
+    if (is_signed_by(*key, algorithm, content, *signature)) return bearer;
     if (--tries_left == 0) break;
   }
-  return std::unexpected(why);
+  // A new key without an id, or with the id of an old one, looks like a wrong signature.
+  return std::unexpected(kUnknownSigningKey);
 }
 
 GrantedToken parse_granted_token(std::string_view json) {

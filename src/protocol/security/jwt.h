@@ -1,6 +1,6 @@
-// Bearer tokens: JSON web tokens (RFC 7519) with an RSA or ECDSA signature, checked against a key
-// set (RFC 7517). The key decides which algorithms count, so `none` and HMACs never do. Errors are
-// clauses for the log, and hold nothing of a token. Pure; any thread.
+// Bearer tokens: JSON web tokens (RFC 7519) with an RSA, ECDSA or EdDSA signature, checked against
+// a key set (RFC 7517). The key decides which algorithms count, so `none` and HMACs never do.
+// Errors are clauses for the log, and hold nothing of a token. Pure; any thread.
 #pragma once
 
 #include <cstddef>
@@ -35,9 +35,9 @@ struct Bearer {
   base::Timestamp expires;
 };
 
-// The one error that a newer key set may cure.
+// The one error that a newer key set may cure: nothing else is wrong with the token.
 inline constexpr std::string_view kUnknownSigningKey =
-    "the key set has no usable key that fits the token";
+    "the key set has no usable key that fits the token's signature";
 
 [[nodiscard]] std::expected<Bearer, std::string_view> check_bearer_token(std::string_view token,
                                                                          const SigningKeys& keys,

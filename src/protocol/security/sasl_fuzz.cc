@@ -48,19 +48,38 @@ void read_as_jaas(std::string_view text) {
 }
 
 void read_as_bearer(std::string_view text) {
-  // The generator of P-256 as a public key.
+  // The generator of P-256, and the example of RFC 8037, as public keys.
   static const SigningKeys keys =
       parse_key_set(R"({"keys":[{"kty":"EC","crv":"P-256",)"
                     R"("x":"axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpY",)"
-                    R"("y":"T-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU"}]})")
+                    R"("y":"T-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU"},)"
+                    R"({"kty":"OKP","crv":"Ed25519","key_ops":["verify"],)"
+                    R"("x":"11qYAYKxCrfVS/7TyWQHOg7hcvPapiMlrwIaaPcHURo="}]})")
           .value_or(SigningKeys());
-  ASSERT(keys.size() == 1);
+  ASSERT(keys.size() == 2);
   ASSERT(!check_bearer_token(text, keys, {}, base::Timestamp(0)));
+  // The claims {"exp":9,"sub":"a"} under ES256 and EdDSA, so that the text is the signature.
+  for (const std::string header : {"eyJhbGciOiJFUzI1NiJ9", "eyJhbGciOiJFZERTQSJ9"}) {
+    const std::string token = header + ".eyJleHAiOjksInN1YiI6ImEifQ." + std::string(text);
+    ASSERT(!check_bearer_token(token, keys, {}, base::Timestamp(0)));
+  }
+  static_cast<void>(parse_key_set(R"({"keys":[{)" + std::string(text) + "}]}").has_value());
   static_cast<void>(parse_bearer_hello(text));
   static_cast<void>(parse_key_set(text).has_value());
   static_cast<void>(parse_granted_token(text));
   static_cast<void>(claimed_expiry(text));
   if (const auto url = parse_provider_url(text)) static_cast<void>(url->to_string());
+}
+
+void read_as_location(std::string_view text) {
+  ProviderRequest request;
+  request.url = {.scheme = ProviderUrl::Scheme::kHttps, .host = "a", .port = 443, .path = "/b/c?d"};
+  request.authorization = std::string("Basic e");
+  const auto next = request.redirected(text);
+  if (!next) return;
+  ASSERT(next->url.scheme == ProviderUrl::Scheme::kHttps);
+  ASSERT(next->url.path.find_first_of("\r\n ") == std::string::npos);
+  ASSERT(next->authorization.empty() || next->url.host == "a" || next->url.host == "A");
 }
 
 void read_as_http(std::string_view text) {
@@ -86,6 +105,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   security::read_as_scram(text);
   security::read_as_jaas(text);
   security::read_as_bearer(text);
+  security::read_as_location(text);
   security::read_as_http(text);
   return 0;
 }

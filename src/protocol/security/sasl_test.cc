@@ -8,6 +8,7 @@
 #include "base/base64.h"
 #include "security/identity_provider.h"
 #include "security/jaas.h"
+#include "security/jwt.h"
 #include "security/sasl_login.h"
 #include "security/scram.h"
 
@@ -78,6 +79,44 @@ std::expected<SaslLogin, std::string> login_with(const std::map<std::string, std
     if (found == keys.end()) return std::nullopt;
     return found->second;
   });
+}
+
+TEST(ProviderRequestTest, ARedirectKeepsTlsAndLeavesCredentialsBehind) {
+  ProviderRequest request;
+  request.url = parse_provider_url("https://idp/a/b/keys?old").value();
+  request.authorization = std::string("Basic x");
+  request.tls["ssl.keystore.location"] = request.tls["ssl.truststore.location"] = std::string("f");
+  const std::pair<std::string_view, std::string_view> cases[] = {
+      {"/new?x=a:b", "/new?x=a:b"}, {"new", "/a/b/new"},   {"./../new", "/a/new"},
+      {"../../../new", "/new"},     {"?x", "/a/b/keys?x"}, {"//idp/new", "/new"},
+      {"https://IDP:443", "/"}};
+  for (const auto& [location, path] : cases) {
+    const ProviderRequest next = request.redirected(location).value();
+    EXPECT_EQ(next.url.path, path);
+    EXPECT_TRUE(next.tls == request.tls && !next.authorization.empty()) << location;
+  }
+  for (const std::string_view location : {"//other/keys", "https://idp:8443/keys"}) {
+    const ProviderRequest next = request.redirected(location).value();
+    EXPECT_TRUE(next.authorization.empty());
+    EXPECT_TRUE(next.tls.size() == 1 && next.tls.contains("ssl.truststore.location"));
+  }
+  for (const std::string_view location : {"", "http://idp/keys", "file:///keys", "ftp://idp"}) {
+    EXPECT_FALSE(request.redirected(location)) << location;
+  }
+}
+
+TEST(KeySetTest, KeyOperationsMustIncludeVerify) {
+  const auto usable = [](const std::string& more) {
+    const std::string key =
+        R"("kty":"OKP","crv":"Ed25519","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo")";
+    return parse_key_set(R"({"keys":[{)" + key + more + "}]}").value().size() == 1;
+  };
+  EXPECT_TRUE(usable(""));
+  EXPECT_TRUE(usable(R"(,"key_ops":["sign","verify"])"));
+  EXPECT_FALSE(usable(R"(,"key_ops":["encrypt"])"));
+  EXPECT_FALSE(usable(R"(,"key_ops":[])"));
+  EXPECT_FALSE(usable(R"(,"crv":"X25519")"));
+  EXPECT_FALSE(usable(R"(,"crv":"Ed448")"));
 }
 
 TEST(SaslLoginTest, ReadsTheKeysOfJavaAndOfLibrdkafka) {

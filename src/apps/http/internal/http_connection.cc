@@ -15,7 +15,6 @@ namespace {
 
 // What is read ahead, and what has to arrive or leave within kRequestTimeMax.
 constexpr std::size_t kHttpPieceBytes = std::size_t{64} << 10;
-static_assert(kRequestBytesMax <= kHttpPieceBytes);
 constexpr std::size_t kHttpReceiveBytes = std::size_t{16} << 10;
 
 std::unexpected<Response> body_too_large(std::size_t bytes_max) {
@@ -132,7 +131,7 @@ rt::Task<> HttpConnection::run() {
 rt::Task<> HttpConnection::read_ahead() {
   std::array<std::byte, kHttpReceiveBytes> piece;
   while (!closed_) {
-    if (input_.size() >= kHttpPieceBytes) {
+    if (input_.size() >= (reads_head_ ? kRequestBytesMax : kHttpPieceBytes)) {
       co_await changed_.wait();
       continue;
     }
@@ -162,6 +161,7 @@ rt::Task<std::optional<HttpParse>> HttpConnection::read_head(bool first) {
     open = co_await more_input();
   }
   close_after(kRequestTimeMax);
+  reads_head_ = true;
   HttpParse state = HttpParse::kNeedMore;
   for (std::size_t seen = 0; open;) {
     const std::string_view head = std::string_view(input_).substr(0, kRequestBytesMax);
@@ -173,6 +173,7 @@ rt::Task<std::optional<HttpParse>> HttpConnection::read_head(bool first) {
     if (state != HttpParse::kNeedMore || seen == kRequestBytesMax) break;
     open = co_await more_input();
   }
+  reads_head_ = false;
   close_after(std::nullopt);
   server_->waiting_.erase(ticket);
   if (!open) co_return std::nullopt;

@@ -94,6 +94,7 @@ class HttpConnection final : public Exchange {
   rt::ConnectionPtr connection_;
   bool early_;
   std::string input_;
+  bool reads_head_ = false;  // a head may be longer than what is otherwise read ahead
   bool input_ended_ = false;
   bool closed_ = false;
   rt::Signal changed_;

@@ -70,7 +70,8 @@ constexpr Key kTransactionRows[] = {
      Update::kReadOnly, kHonoured, "How long a connection to a SASL listener may take to log in."},
     {"sasl.server.max.receive.size", Type::kInt, "524288", any(), Importance::kMedium,
      Update::kReadOnly, kHonoured,
-     "Largest frame before a login; when it is not set, 65536, or 131072 with GSSAPI."},
+     "Largest frame before a login. When it is not set, a listener without OAUTHBEARER takes "
+     "65536, or 131072 with GSSAPI."},
     {"sasl.mechanism.controller.protocol", Type::kString, "GSSAPI", any(), Importance::kHigh,
      Update::kReadOnly, kHonoured, "SASL mechanism towards controllers."},
     {"sasl.mechanism.inter.broker.protocol", Type::kString, "GSSAPI", any(), Importance::kMedium,
