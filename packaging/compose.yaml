@@ -20,8 +20,6 @@ x-settings: &settings
   KAFKA_LISTENERS: PLAINTEXT://:9092,CONTROLLER://:9093,HOST://:9094
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,HOST:PLAINTEXT
   KAFKA_INTER_BROKER_LISTENER_NAME: PLAINTEXT
-  KAFKA_DEFAULT_REPLICATION_FACTOR: "3"
-  KAFKA_MIN_INSYNC_REPLICAS: "2"
   # The console shows records without a login, so publish its port on loopback only.
   KAFKA_MOLDAU_HTTP_DATA_LOCALHOST: "true"
   # The same rule holds for the registry. Other containers may ask http://moldau-1:8081 only with

@@ -99,8 +99,8 @@ spec:
               value: PLAINTEXT://:9092,CONTROLLER://:9093
             - name: KAFKA_ADVERTISED_LISTENERS
               value: PLAINTEXT://moldau-$(KAFKA_NODE_ID).$(DOMAIN):9092,CONTROLLER://moldau-$(KAFKA_NODE_ID).$(DOMAIN):9093
+            # A pod can take minutes to be scheduled. With the number, no topic is created without it.
             - {name: KAFKA_DEFAULT_REPLICATION_FACTOR, value: "3"}
-            - {name: KAFKA_MIN_INSYNC_REPLICAS, value: "2"}
           ports:
             - {name: kafka, containerPort: 9092}
             - {name: controller, containerPort: 9093}

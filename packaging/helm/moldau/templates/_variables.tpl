@@ -31,9 +31,10 @@
   value: {{ join "," $voters | quote }}
 - name: CLUSTER_ID
   value: {{ .Values.clusterId | default (printf "%sA" (include "moldau.domain" . | sha256sum | trunc 21)) | quote }}
-- {name: KAFKA_DEFAULT_REPLICATION_FACTOR, value: "{{ min 3 .Values.replicas }}"}
-- {name: KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR, value: "{{ min 3 .Values.replicas }}"}
-- {name: KAFKA_MIN_INSYNC_REPLICAS, value: "{{ if ge (int .Values.replicas) 3 }}2{{ else }}1{{ end }}"}
+{{- if ge (int .Values.replicas) 3 }}
+{{- /* A pod can take minutes to be scheduled. With the number, no topic is created without it. */}}
+- {name: KAFKA_DEFAULT_REPLICATION_FACTOR, value: "3"}
+{{- end }}
 {{- if .Values.racks.enabled }}
 {{- $copied := and (semverCompare ">=1.35.0-0" .Capabilities.KubeVersion.Version) (eq .Values.racks.label "topology.kubernetes.io/zone") }}
 {{- if not (or $copied .Values.racks.podsHaveLabel) }}
