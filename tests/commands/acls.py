@@ -70,7 +70,7 @@ def acls_leave_an_audit_trail(commands):
     file = commands.folder / "audit" / "trail.jsonl"
     file.unlink(missing_ok=True)
     node, client = guarded(commands, "audit", f"moldau.audit.file={file}")
-    client.run("acl", "deny", "*", "all", "group:a\"\n\x1b[2J")
+    client.run("acl", "deny", "*", "all", "group:a\"\n\x1b[2J", "--literal")
     client.run("acl", "allow", "alice", "all", "topic:secret")
     client.run("topic", "describe", "secret", status=1)
     client.run("produce", "__moldau_audit", text=b"{}\n", status=1)

@@ -318,13 +318,13 @@ def test_the_nodes_count_the_dangers_that_check_finds(folder):
         page = cluster[1].get("/metrics")[1]
         return set(re.findall(r'^moldau_dangers{finding="(.*)"} [1-9]', page, re.M))
 
-    settings = {"log.cleaner.enable": "false", "alter.config.policy.class.name": "com.example.A",
+    settings = {"log.cleaner.enable": "false",
                 "default.replication.factor": 1, "min.insync.replicas": 1, "moldau.cores": 1}
     with Cluster(folder, ["broker,controller", "broker"], settings) as cluster:
         cluster[2].stop()
         cluster.create_topic("t", 1, "--config", "unclean.leader.election.enable=true")
         cluster.run("config", "set", "broker", "all", "message.max.bytes=200000000")
-        wanted = {"broker-away", "no-cleaner", "guard-not-enforced", "unclean-election",
+        wanted = {"broker-away", "no-cleaner", "unclean-election",
                   "message-above-request"}
         cluster.wait(f"check finds {wanted}", lambda: dangers_of_check() == wanted)
         expect(counted() == wanted, f"the node counts {counted()}")

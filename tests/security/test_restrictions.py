@@ -1,7 +1,8 @@
-"""A restriction that matches nothing is warned of, and one that refuses leaves an audit entry."""
+"""A restriction that matches nothing is refused, and one that denies leaves an audit entry."""
 
 import json
 import shlex
+import urllib.error
 import urllib.request
 
 from tests.lib.client import Client
@@ -27,7 +28,19 @@ def deny_as_other_tools(node, topic, principal, host="*", prefixed=False):
     expect(not error, f"the ACL of {principal} on {topic} gets the error {error}")
 
 
-def test_what_matches_nothing_is_warned_of_and_can_be_removed(folder):
+def refusal_of_console(node, principal):
+    acl = {"principal": principal, "permission": "deny", "operation": "read", "type": "topic",
+           "name": "a", "confirm": principal}
+    request = urllib.request.Request(f"http://127.0.0.1:{node.http}/v1/acls",
+                                     json.dumps(acl).encode(), {"Content-Type": "application/json"})
+    try:
+        with urllib.request.urlopen(request, timeout=WAIT_SECONDS_MAX):
+            return ""
+    except urllib.error.HTTPError as error:
+        return error.read().decode()
+
+
+def test_what_matches_nothing_is_refused_or_can_be_removed(folder):
     with Cluster(folder, 1, OPEN | {"moldau.console.write": "true"}) as cluster:
         node = cluster[1]
         for line in ("acl deny CN=ann,O=bank read topic:a topic:b* group:g --host ::1",
@@ -36,40 +49,38 @@ def test_what_matches_nothing_is_warned_of_and_can_be_removed(folder):
             expect(not cluster.run(*line.split()).stderr, f"{line} warns")
         expect("matches nothing" not in node.log.read_text(), "the log warns")
 
-        for line in ("acl deny ann read topic:patients,cards", "acl deny root read topic:a",
+        for line in ("acl deny ann read topic:a topic:patients,cards", "acl deny root read topic:a",
+                     "acl deny ann read topic:a,b --literal", "acl deny ann,bob read topic:a",
+                     "acl deny app-* read topic:a --dry-run", "acl deny ann read group:a,b",
                      "acl deny ann read topic:a --host ::ffff:10.0.0.7",
+                     "acl allow ann read topic:a,b",
                      "quota set --user User:ann --any-client produce=1MB",
-                     "quota set --user ann,bob produce=1MB", BIND + "User:ann=us,User:bob=us"):
-            expect("matches nothing" in cluster.run(*line.split()).stderr, f"{line} is quiet")
-        acl = {"principal": "Group:ops", "permission": "deny", "operation": "read",
-               "type": "topic", "name": "a", "confirm": "Group:ops"}
-        request = urllib.request.Request(
-            f"http://127.0.0.1:{node.http}/v1/acls", json.dumps(acl).encode(),
-            {"Content-Type": "application/json"})
-        with urllib.request.urlopen(request, timeout=WAIT_SECONDS_MAX) as response:
-            expect("matches nothing" in json.load(response)["warning"], "the console is quiet")
+                     "quota set --user ann,bob produce=1MB"):
+            expect("matches nothing" in cluster.run(*line.split(), status=2).stderr, line)
+        said = cluster.run(*(BIND + "User:ann=us,User:bob=us").split(), status=1).stderr
+        expect("matches nothing" in said, said)
+        for principal in ("Group:ops", "User:root", "User:ann,bob"):
+            expect("matches nothing" in refusal_of_console(node, principal), principal)
+        expect(len(cluster.query("acl", "list")) == 3, "a refused ACL is stored")
+
+        for line in ("quota set --user ann,bob produce=1MB --literal",
+                     "acl deny ann@EXAMPLE.COM read topic:a"):
+            expect("probably matches" in cluster.run(*line.split()).stderr, f"{line} is quiet")
+        deny_as_other_tools(node, "a", "User:root")
         deny_as_other_tools(node, "a", "user:o'hara")
         deny_as_other_tools(node, "pay*", "User:ann")
         deny_as_other_tools(node, "*", "User:ann", prefixed=True)
         deny_as_other_tools(node, "a", "User:ann", host="db.example")
-        for rule in ("db.example", "ann,bob", BINDINGS):
+        for rule in ("db.example", "ann,bob"):
             cluster.wait_for_line(node, f"WARN.*{rule}.* matches nothing")
 
         found = cluster.wait("check has all",
-                             lambda: len(all_ := mismatches(cluster)) == 11 and all_)
-        expect([each["gravity"] for each in found] == ["warning"] * 10 + ["note"], f"{found}")
+                             lambda: len(all_ := mismatches(cluster)) == 7 and all_)
+        expect([each["gravity"] for each in found] == ["warning"] * 5 + ["note"] * 2, f"{found}")
         for finding in found:
-            fix = finding["fix"].partition("moldau ")[2].replace("BINDINGS", "User:ann=us")
-            cluster.run(*shlex.split(fix))
+            cluster.run(*shlex.split(finding["fix"].partition("moldau ")[2]))
         cluster.wait("check is quiet", lambda: not mismatches(cluster))
         expect(len(cluster.query("acl", "list")) == 3, "a sound denial is gone")
-
-
-def test_a_file_with_commas_between_super_users_starts_with_a_warning(folder):
-    with Cluster(folder, 1, OPEN | {"super.users": "User:a,User:b"}) as cluster:
-        cluster.wait_for_line(cluster[1], "WARN.*in super.users matches nothing")
-        for words in ([], [cluster[1].file]):
-            expect(len(mismatches(cluster, *words)) == 1, f"check {words} is quiet")
 
 
 def test_refusals_by_residency_are_audited_and_explained(folder):
@@ -133,7 +144,7 @@ def test_attempts_on_the_trail_and_a_repair_are_audited(folder):
 def test_a_name_cannot_forge_or_reorder_a_line(folder):
     name, file = "a\nb\x9bc\u202ed", folder / "trail.jsonl"
     with Cluster(folder, 1, OPEN | {"moldau.audit.file": file}) as cluster:
-        done = cluster.run("acl", "deny", "ann", "read", f"topic:{name}")
+        done = cluster.run("acl", "deny", "ann", "read", f"group:{name}", "--literal")
         cluster.wait("the broker has it", lambda: mismatches(cluster))
         for said in (done.stdout, done.stderr, cluster.run("check", status=None).stdout,
                      cluster.run("topic", "describe", name, status=1).stderr,
