@@ -5,6 +5,7 @@ usage: PYTHONPATH=. MOLDAU_HELM=HELM PYTHON tests/packages/chart.py LOG_FOLDER [
 after `need schemas helm`
 """
 
+import base64
 import os
 import re
 import shutil
@@ -35,6 +36,7 @@ EVERYTHING = {
     "extraVolumeMounts": [{"name": "ca", "mountPath": "/etc/moldau/ca"}],
     "nodeSelector": {"disk": "ssd"}, "tolerations": [{"key": "kafka", "operator": "Exists"}]}
 LOGINS = {"users": "admin,app", "passwords": "first,second", "node-password": 'a "node\\'}
+SECRETS = {"logins": LOGINS, "kafka-metrics": {"token": "0123456789abcdef"}}
 
 
 def helm(folder, values, version="1.37", chart=CHART):
@@ -72,8 +74,8 @@ def chart_schema(folder):
         objects = list(yaml.safe_load_all(done.stdout))
         pod = next(each for each in objects if each["kind"] == "StatefulSet")["spec"]["template"]
         expect_our_image(pod["spec"]["containers"][0]["image"])
-        expect(len(objects) == (6 if values else 5), [each["kind"] for each in objects])
-        for each in objects:
+        expect(len(objects) == (7 if values else 5), [each["kind"] for each in objects])
+        for each in (each for each in objects if each["kind"] != "Secret"):
             if each["kind"] == "ServiceAccount":
                 expect(each["metadata"]["name"] == pod["spec"]["serviceAccountName"], each)
                 continue
@@ -92,6 +94,38 @@ def chart_alerts(folder):
     expect(rule["metadata"]["labels"]["release"] == "watch", rule["metadata"])
     expect(rule["spec"] == yaml.safe_load((CHART / "files/prometheus-rules.yaml").read_text()),
            "the chart has changed the rules")
+
+
+def chart_gives_prometheus_its_token(folder):
+    def rendered(values):
+        done = helm(folder, values | {"podMonitor": {"enabled": True}})
+        expect(done.returncode == 0, done.stderr)
+        kinds = {each["kind"]: each for each in yaml.safe_load_all(done.stdout)}
+        container = kinds["StatefulSet"]["spec"]["template"]["spec"]["containers"][0]
+        [endpoint] = kinds["PodMonitor"]["spec"]["podMetricsEndpoints"]
+        expect(endpoint["port"] in [each["name"] for each in container["ports"]], endpoint)
+        given = [each["valueFrom"]["secretKeyRef"] for each in container["env"]
+                 if each["name"] == "KAFKA_MOLDAU_HTTP_METRICS_TOKEN"]
+        sent = [endpoint["authorization"]["credentials"]] if "authorization" in endpoint else []
+        expect(given == sent, f"the pods take {given}, and Prometheus sends {sent}")
+        return kinds.get("Secret"), given, endpoint.get("scheme", "http")
+
+    users = {"users": {"secretName": "logins"}}
+    expect(rendered({}) == (None, [], "http"), "a token without ACLs")
+    for values, wanted in (users, "http"), (users | {"tls": {"secretName": "tls"}}, "https"):
+        secret, [entry], scheme = rendered(values)
+        expect((secret["metadata"]["name"], scheme) == (entry["name"], wanted), (entry, scheme))
+        expect(len(base64.b64decode(secret["data"][entry["key"]])) == 32, "a short token")
+    own = rendered(users | {"metricsToken": {"secretName": "own"}})
+    expect(own == (None, [{"name": "own", "key": "token"}], "http"), own)
+
+
+def names_orders(node, authority, token):
+    request = urllib.request.Request(f"https://127.0.0.1:{node.http}/metrics",
+                                     headers={"Authorization": f"Bearer {token}"})
+    trust = ssl.create_default_context(cafile=authority.pem)
+    with urllib.request.urlopen(request, timeout=30, context=trust) as page:
+        return b'topic="orders"' in page.read()
 
 
 def chart_refuses_values(folder):
@@ -182,7 +216,7 @@ def mount_certificates(folder, nodes, pods, authority=None):
 def chart_with_everything(folder):
     nodes = stateful_set(folder, EVERYTHING | {"replicas": 4})
     pods = pods_of(nodes, labels=lambda index: {ZONE: f"zone-{index % 2}"},
-                   secrets={"logins": LOGINS})
+                   secrets=SECRETS)
     authority = mount_certificates(folder, nodes, pods)
     # The one address leads to the first pod.
     for variables in pods.values():
@@ -208,6 +242,8 @@ def chart_with_everything(folder):
             cluster.run("produce", "orders", "--partition", partition, text="one\n", via=front)
         read = cluster.run("consume", "orders", "--from", "beginning", "--exit", via=front).stdout
         expect(read == "one\n" * 4, f"read {read!r}")
+        expect(names_orders(cluster[0], authority, SECRETS["kafka-metrics"]["token"])
+               and not names_orders(cluster[0], authority, "another"), "the token of Prometheus")
         app = login("app", "second")
         refused = cluster.run("topic", "delete", "orders", flags=app, status=1).stderr
         expect("AUTHORIZATION_FAILED" in refused, refused)
@@ -248,4 +284,4 @@ def chart_with_client_certificates(folder):
 if __name__ == "__main__":
     sys.exit(run_checks([chart_schema, chart_refuses_values, chart_refuses_to_stop_voters,
                          chart_rollout, chart_with_everything, chart_with_client_certificates,
-                         chart_with_zones, chart_alerts]))
+                         chart_with_zones, chart_alerts, chart_gives_prometheus_its_token]))

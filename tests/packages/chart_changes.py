@@ -10,7 +10,7 @@ import sys
 import types
 
 from tests.lib.harness import expect
-from tests.packages.chart import LOGINS, ZONE, mount_certificates, probe_passes, stateful_set
+from tests.packages.chart import SECRETS, ZONE, mount_certificates, probe_passes, stateful_set
 from tests.packages.containers import Containers, pods_of
 from tests.packages.deployments import run_checks
 
@@ -30,7 +30,7 @@ class Release(Containers):
         self.values |= values
         nodes = stateful_set(self.folder, self.values)
         pods = pods_of(nodes, labels=lambda index: {ZONE: f"zone-{index}"},
-                       secrets={"logins": LOGINS})
+                       secrets=SECRETS)
         if "tls" in self.values:
             self.authority = mount_certificates(self.folder, nodes, pods, self.authority)
         new, changed = [], []

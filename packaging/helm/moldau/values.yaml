@@ -66,6 +66,17 @@ prometheusRule:
   enabled: false
   labels: {}  # Those by which your Prometheus selects its rules.
 
+# Has the Prometheus operator scrape the pods, with their authority and the token below.
+podMonitor:
+  enabled: false
+  labels: {}  # Those by which your Prometheus selects its PodMonitors.
+
+# With ACLs, /metrics names topics and groups only to a login. The chart makes a token for that, in
+# the Secret RELEASE-metrics. With helm template or Argo CD, which would make a new one each time,
+# name a Secret of your own, with at least 16 characters in the entry token.
+metricsToken:
+  secretName: ""
+
 # Any further keys, such as log.retention.hours: 24. They win over those of the chart.
 settings: {}
 

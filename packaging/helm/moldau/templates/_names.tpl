@@ -18,3 +18,10 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- define "moldau.httpScheme" -}}
 {{ if and .Values.tls.secretName .Values.users.secretName }}HTTPS{{ else }}HTTP{{ end }}
 {{- end }}
+
+{{/* The Secret with Prometheus' token. Empty without ACLs, where /metrics hides nothing. */}}
+{{- define "moldau.metricsSecret" -}}
+{{- if (.Values.metricsToken).secretName }}{{ .Values.metricsToken.secretName }}
+{{- else if or (and .Values.users.secretName .Values.users.acls) (get (.Values.settings | default dict) "authorizer.class.name") }}{{ .Release.Name }}-metrics
+{{- end }}
+{{- end }}

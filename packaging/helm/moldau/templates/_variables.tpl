@@ -9,6 +9,11 @@
 {{- include "moldau.tlsVariables" . }}
 {{- include "moldau.userVariables" . }}
 {{- include "moldau.registryVariables" . }}
+{{- with include "moldau.metricsSecret" . }}
+- name: KAFKA_MOLDAU_HTTP_METRICS_TOKEN
+  valueFrom:
+    secretKeyRef: {name: {{ quote . }}, key: token}
+{{- end }}
 {{- range $key, $value := .Values.settings }}
 {{- /* Helm reads every number as a float, and would write 1e+06. */}}
 {{- if and (kindIs "float64" $value) (eq (floor $value) $value) }}{{ $value = int64 $value }}{{ end }}
