@@ -38,9 +38,11 @@ rt::Task<rt::IoResult<rt::Endpoint>> SyslogLoop::open(config::SyslogListener::Tr
                                                       rt::Endpoint endpoint) {
   using Transport = config::SyslogListener::Transport;
   if (transport == Transport::kUdp) {
-    auto socket = CO_TRY(co_await loop_->net().bind(std::move(endpoint)));
+    auto socket = CO_TRY(co_await loop_->net().bind(endpoint));
     rt::Endpoint bound = socket->local();
-    scope_.spawn(read_datagrams(std::move(socket)));
+    // The socket calls itself ::, but an ACL may name the address as it is configured.
+    if (endpoint.host == "0.0.0.0") bound.host = endpoint.host;
+    scope_.spawn(read_datagrams(std::move(socket), bound));
     co_return bound;
   }
   auto listener = CO_TRY(co_await loop_->net().listen(std::move(endpoint)));
@@ -175,8 +177,9 @@ rt::Task<> SyslogLoop::read_stream(rt::Connection* connection, SyslogSender* sen
 }
 
 // Anybody can forge the address of a datagram, so ACLs see the listener's own.
-rt::Task<> SyslogLoop::read_datagrams(std::unique_ptr<rt::DatagramSocket> socket) {
-  broker::LocalClient who{.peer = socket->local()};
+rt::Task<> SyslogLoop::read_datagrams(std::unique_ptr<rt::DatagramSocket> socket,
+                                      rt::Endpoint own) {
+  broker::LocalClient who{.peer = std::move(own)};
   who.principal.name = options_->settings->syslog_user;
   SyslogSender sender(*this, std::move(who), nullptr);
   base::ByteBuffer buffer(kSyslogReadBytes);

@@ -45,7 +45,7 @@ class SyslogLoop {
   rt::Task<rt::ConnectionPtr> shake_hands(rt::ConnectionPtr connection, broker::LocalClient* who);
   rt::Task<> serve(rt::ConnectionPtr connection, bool tls);
   rt::Task<> read_stream(rt::Connection* connection, SyslogSender* sender);
-  rt::Task<> read_datagrams(std::unique_ptr<rt::DatagramSocket> socket);
+  rt::Task<> read_datagrams(std::unique_ptr<rt::DatagramSocket> socket, rt::Endpoint own);
   // False when there is no memory for that beginning of a message.
   [[nodiscard]] bool keep_unfinished(std::string& begun, std::string_view bytes);
   rt::Task<> wait_for_room();
