@@ -31,6 +31,7 @@ config::Properties region_properties(std::size_t region, std::size_t nodes, base
       {"moldau.journal.bytes", "1048576"},
       {"moldau.disk.reserve.bytes", "1048576"},
       {"moldau.tail.cache.bytes", one_of(rng, {"0", "10000000"})},
+      {"default.replication.factor", "1"},
       {"min.insync.replicas", nodes > 2 ? "2" : "1"},
       {"offsets.topic.replication.factor", std::to_string(nodes)},
       {"offsets.topic.num.partitions", "1"},

@@ -44,7 +44,7 @@ void keep_defaults(config::Properties& properties, const std::string& /*host*/) 
   for (const char* key :
        {"node.id", "process.roles", "listeners", "advertised.listeners", "log.dirs",
         "controller.listener.names", "controller.quorum.voters", "moldau.http.listener",
-        "moldau.journal.bytes", "moldau.disk.reserve.bytes", "min.insync.replicas"}) {
+        "moldau.journal.bytes", "moldau.disk.reserve.bytes"}) {
     kept.set(key, properties.get(key).value_or(""));
   }
   properties = std::move(kept);

@@ -123,6 +123,9 @@ class Broker final : public BrokerServices {
   [[nodiscard]] objects::Stores& object_stores() override { return object_stores_; }
   [[nodiscard]] GroupCount& group_count() { return group_count_; }
   [[nodiscard]] const GroupCount& group_count() const { return group_count_; }
+  [[nodiscard]] base::Duration time_serving() const override {
+    return serving_since_ ? loop0().now() - *serving_since_ : base::Duration();
+  }
   [[nodiscard]] bool serving() const override { return serving_.load(std::memory_order_acquire); }
 
   // What start() is at, as a clause after "the node is"; loop 0.
@@ -272,6 +275,7 @@ class Broker final : public BrokerServices {
   std::optional<config::NetworkConfig> stored_network_;  // the last one that could be loaded
   bool changing_listeners_ = false;
   std::atomic<bool> serving_ = false;
+  std::optional<base::Instant> serving_since_;
   std::atomic<bool> acls_loaded_ = false;
   std::atomic<std::int16_t> kraft_level_ = 0;
   bool storage_usable_ = false;  // recovered: may be closed with a clean marker

@@ -204,6 +204,7 @@ class TestCluster {
                         "PLAINTEXT://" + host(id) + ":9092,CONTROLLER://" + host(id) + ":9093"},
                        {"controller.listener.names", "CONTROLLER"},
                        {"controller.quorum.voters", "1@node1:9093,2@node2:9093,3@node3:9093"},
+                       {"default.replication.factor", "1"},
                        {"min.insync.replicas", "2"},
                        {"auto.leader.rebalance.enable", "false"},
                        {"moldau.http.listener", ""},

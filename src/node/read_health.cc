@@ -90,8 +90,10 @@ void check_topic_health(Broker& broker, const metadata::Topic& topic, Health& he
     health.add(HealthKind::kUnderReplicated, partition_text(topic.name, index));
     const ImagePtr image = broker.image();
     const metadata::RackOf rack_of = metadata::racks_in(*image);
+    const auto of_topic = metadata::minimum_of(*image, topic.name.view(), *config);
     const auto minimum =
-        metadata::minimum_of(*image, topic.name.view(), config->min_insync_replicas);
+        of_topic.capped_at(partition.replicas.size() - static_cast<std::size_t>(uncounted_replicas(
+                                                           partition, of_topic.by_replicas)));
     if (metadata::can_commit(metadata::spread_of(partition.isr.span(), rack_of), minimum)) continue;
     const std::string shortage = metadata::rack_shortage(partition.isr.span(), rack_of, minimum);
     health.add(HealthKind::kUnderMinIsr, partition_text(topic.name, index),

@@ -64,8 +64,8 @@ rt::Task<std::optional<bool>> can_lose_a_site(Broker* broker, metadata::SiteKind
         config::Residency::of_topic(settings).names_one_region()) {
       continue;
     }
-    const metadata::Minimum minimum = metadata::minimum_of(
-        *image, topic->name.view(), broker->publisher().topic_config(*topic)->min_insync_replicas);
+    const metadata::Minimum minimum =
+        metadata::minimum_of(*image, topic->name.view(), *broker->publisher().topic_config(*topic));
     for (const auto& [index, partition] : topic->partitions) {
       std::vector<base::BrokerId> replicas = partition.replicas.to_vector();
       for (const base::BrokerId added : partition.adding_replicas) std::erase(replicas, added);

@@ -27,9 +27,10 @@ void add_registration(const metadata::Image& image, const base::TopicName& topic
   seen.adding = registered.adding_replicas.size();
   seen.is_moving = registered.reassigning();
   seen.in_sync = registered.isr.size();
+  const metadata::Minimum of_topic = metadata::minimum_of(image, topic.view(), config);
   const metadata::Minimum minimum =
-      metadata::minimum_of(image, topic.view(), config.min_insync_replicas)
-          .capped_at(seen.replicas - static_cast<std::size_t>(uncounted_replicas(registered)));
+      of_topic.capped_at(seen.replicas - static_cast<std::size_t>(
+                                             uncounted_replicas(registered, of_topic.by_replicas)));
   const metadata::RackOf rack_of = metadata::racks_in(image);
   const auto isr = registered.isr.span();
   seen.under_min_isr = !metadata::can_commit(metadata::spread_of(isr, rack_of), minimum);

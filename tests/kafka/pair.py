@@ -21,6 +21,7 @@ STOP_SECONDS_MAX = 20
 # Beside what start.sh writes: nothing waits for company, and nothing is deleted by time while
 # questions are asked.
 PROPERTIES = [
+    "min.insync.replicas=1",  # Unset, Kafka stores it for all brokers, and Moldau does not.
     "auto.create.topics.enable=false",
     "controller.quorum.append.linger.ms=0",
     "group.consumer.assignment.interval.ms=0",

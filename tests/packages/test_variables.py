@@ -110,7 +110,7 @@ def test_a_broker_beside_its_controller(folder):
         cluster.write_one()
         # The internal topics would get three replicas, but no further broker comes.
         cluster.expect_one("orders", "--group", "readers")
-        cluster.wait_for_line(cluster[2], "__consumer_offsets gets only one replica")
+        expect(cluster.partitions("__consumer_offsets")[0]["replicas"] == [2], "other replicas")
         cluster.run("produce", "orders", "--transactional-id", "writer", text="two\n")
 
 

@@ -29,8 +29,6 @@ namespace {
 constexpr const char* kLoopback = "127.0.0.1";
 constexpr std::uint16_t kFirstClientPort = 9092;
 constexpr std::uint16_t kFirstHttpPort = 9644;
-constexpr int kLocalReplicas = 3;
-constexpr int kLocalInSyncReplicas = 2;
 
 using Ports = std::vector<std::uint16_t>;
 template <class T>
@@ -114,7 +112,6 @@ std::string local_properties(const LocalClusterOptions& options, const LocalPort
     base::append_listed(quorum, fmt::format("{}:{}", kLoopback, port), ",");
   }
   const auto index = static_cast<std::size_t>(id - 1);
-  const std::string replicas = std::to_string(std::min(options.nodes, kLocalReplicas));
   config::Properties properties;
   properties.set("process.roles", "broker,controller");
   properties.set("node.id", std::to_string(id));
@@ -131,10 +128,6 @@ std::string local_properties(const LocalClusterOptions& options, const LocalPort
   std::error_code ignored;
   properties.set("log.dirs",
                  std::filesystem::absolute(node_folder(options, id) + "/data", ignored).string());
-  properties.set("default.replication.factor", replicas);
-  properties.set("offsets.topic.replication.factor", replicas);
-  properties.set("min.insync.replicas",
-                 std::to_string(std::min(options.nodes, kLocalInSyncReplicas)));
   if (options.secure) {
     properties.set(
         "listeners",

@@ -57,7 +57,6 @@ config::Properties secured_node_settings(const std::vector<SecuredNode>& nodes, 
            (is_voter ? ",CONTROLLER://" + at.address(1) : "");
   };
   const bool is_local = node.host == "localhost" || node.host.starts_with("127.");
-  const std::size_t replicas = std::min(nodes.size(), kSecuredVotersMax);
   config::Properties settings;
   settings.set("node.id", std::to_string(index + 1));
   settings.set("process.roles", is_voter ? "broker,controller" : "broker");
@@ -66,9 +65,6 @@ config::Properties secured_node_settings(const std::vector<SecuredNode>& nodes, 
   settings.set("controller.listener.names", "CONTROLLER");
   settings.set("controller.quorum.bootstrap.servers", joined_addresses(nodes, 1));
   settings.set("log.dirs", "/var/lib/moldau");
-  settings.set("default.replication.factor", std::to_string(replicas));
-  settings.set("offsets.topic.replication.factor", std::to_string(replicas));
-  settings.set("min.insync.replicas", replicas == kSecuredVotersMax ? "2" : "1");
   add_security_settings(settings, folder, static_cast<int>(index + 1));
   return settings;
 }

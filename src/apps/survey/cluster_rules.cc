@@ -333,6 +333,17 @@ std::vector<std::string> reported_dirs(const ClusterFacts& cluster, base::Broker
   return paths;
 }
 
+// These defaults depend on the cluster, and Apache Kafka has others, so the broker's word counts.
+config::Properties with_default_copies(const BrokerSettings& broker) {
+  config::Properties settings = broker.chosen;
+  for (const std::string_view key :
+       {config::kDefaultReplicasKey, config::kOffsetsReplicasKey, config::kMinIsrKey}) {
+    const auto shown = broker.in_force.find(key);
+    if (shown != broker.in_force.end()) settings.set(key, shown->second);
+  }
+  return settings;
+}
+
 void settings_of_brokers(const CheckFacts& facts, Findings& found) {
   const bool remote_brokers =
       std::ranges::any_of(facts.cluster.brokers,
@@ -350,7 +361,7 @@ void settings_of_brokers(const CheckFacts& facts, Findings& found) {
       guard->where = "broker " + id_text(id);
       found.push_back(std::move(*guard));
     }
-    const config::LoadedConfig loaded = config::load(broker.chosen);
+    const config::LoadedConfig loaded = config::load(with_default_copies(broker));
     for (Finding& finding : check_settings({.config = loaded.config,
                                             .nodes = facts.cluster.brokers.size(),
                                             .authorizer_works = authorizer_works,

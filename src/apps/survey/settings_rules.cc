@@ -169,6 +169,16 @@ std::int64_t copies_with_floor(const NodeSettings& node, std::int64_t copies) {
                                                  static_cast<std::int64_t>(node.nodes)));
 }
 
+// What a key gives a new topic. Unset, it is three as far as there are brokers.
+std::int64_t copies_by(const NodeSettings& node, std::string_view key) {
+  if (!node.config.layers.is_set(key)) {
+    return std::clamp<std::int64_t>(static_cast<std::int64_t>(node.nodes), 1,
+                                    config::kSafeReplicas);
+  }
+  const std::string text(node.config.layers.get(key).value_or("1"));
+  return copies_with_floor(node, std::strtoll(text.c_str(), nullptr, 10));
+}
+
 // The command needs no restart. Apache Kafka still needs the line.
 std::string replicate_or(const NodeSettings& node, const std::string& file_line) {
   if (!node.running || node.nodes < config::kSafeReplicas) return setting_fix(node, file_line);
@@ -176,7 +186,7 @@ std::string replicate_or(const NodeSettings& node, const std::string& file_line)
 }
 
 void copies_of_new_topics(const NodeSettings& node, Findings& found) {
-  const std::int64_t copies = copies_with_floor(node, node.config.topics.replication_factor);
+  const std::int64_t copies = copies_by(node, config::kDefaultReplicasKey);
   const std::int32_t in_sync = node.config.log.topic_defaults.min_insync_replicas;
   const std::string key = "min.insync.replicas";
   // A running cluster has stored its value, and that of a file has no effect.
@@ -210,7 +220,7 @@ void copies_of_new_topics(const NodeSettings& node, Findings& found) {
                      .why = key + " is as high as default.replication.factor.",
                      .fix = copies == 2 ? replicate_or(node, line("default.replication.factor", 3))
                                         : set + line(key, sound_min_isr(copies))});
-  } else if (in_sync == 1 && copies > 2) {
+  } else if (in_sync == 1 && copies > 2 && node.config.layers.is_set(key)) {
     found.push_back(
         {.gravity = Gravity::kWarning,
          .rule = "min-isr-is-one",
@@ -235,9 +245,7 @@ void copies_of_internal_topics(const NodeSettings& node, Findings& found) {
   for (const Internal& internal : kInternal) {
     // Unless they are set, the other factors follow that of offsets: one fix mends all.
     if (&internal != kInternal.data() && !node.config.layers.file.contains(internal.key)) continue;
-    const auto text = node.config.layers.get(internal.key);
-    const std::int64_t copies =
-        copies_with_floor(node, text ? std::strtoll(std::string(*text).c_str(), nullptr, 10) : 1);
+    const std::int64_t copies = copies_by(node, internal.key);
     const auto nodes = static_cast<std::int64_t>(node.nodes);
     if (copies == 1 && nodes > 1) {
       found.push_back(
@@ -395,7 +403,7 @@ void hasty_sessions(const NodeSettings& node, Findings& found) {
 
 void unsynced_single_copy(const NodeSettings& node, Findings& found) {
   if (node.config.log.sync != config::LogSync::kOs ||
-      copies_with_floor(node, node.config.topics.replication_factor) > 1) {
+      copies_by(node, config::kDefaultReplicasKey) > 1) {
     return;
   }
   found.push_back({.gravity = Gravity::kWarning,

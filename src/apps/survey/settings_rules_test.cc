@@ -18,8 +18,6 @@ constexpr std::string_view kSound =
     "listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://:9093\n"
     "advertised.listeners=PLAINTEXT://kafka1:9092\n"
     "log.dirs=/var/lib/kafka\n"
-    "default.replication.factor=3\n"
-    "min.insync.replicas=2\n"
     "auto.create.topics.enable=false\n";
 
 Findings check_text(std::string_view more) {
@@ -117,6 +115,7 @@ TEST(SettingsRules, OnlyAFileOfANodeAloneTellsHowManyBrokersThereAre) {
         "controller.listener.names=CONTROLLER\n"
         "listeners=PLAINTEXT://localhost:9092,CONTROLLER://:9093\n"
         "log.dirs=/data\n"
+        "offsets.topic.replication.factor=3\n"
         "auto.create.topics.enable=false\n" +
         quorum);
     return rules_of(check_file(*file, "f"));
@@ -145,7 +144,6 @@ TEST(SettingsRules, OneNodeForOneMachineMayAdvertiseItself) {
       "controller.listener.names=CONTROLLER\n"
       "listeners=PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093\n"
       "log.dirs=/data\n"
-      "offsets.topic.replication.factor=1\n"
       "auto.create.topics.enable=false\n");
   EXPECT_EQ(rules_of(check_file(*file, "f")), std::vector<std::string>());
 }

@@ -7,6 +7,7 @@
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
 #include "apis/forward.h"
+#include "apis/internal_replicas.h"
 #include "config/replication_floor.h"
 #include "rt/call.h"
 #include "wire/create_topics_request.h"
@@ -21,12 +22,18 @@ using Failed = std::map<base::TopicName, wire::ErrorCode>;
 
 // Below the client's own request timeout, so that it gets an answer.
 constexpr base::Milliseconds32 kAutoCreateTimeout{10'000};
+// The request that needs the topic waits so long, and its client then asks again.
+constexpr base::Duration kStartingBrokersWait = std::chrono::seconds(4);
 
 constexpr std::int16_t kVersion = wire::CreateTopicsRequest::kStableVersion;
 
 // Nothing when no controller has answered.
 rt::Task<std::optional<wire::CreateTopicsResponse>> ask(BrokerServices& broker,
-                                                        wire::EnvelopeRequest envelope) {
+                                                        wire::EnvelopeRequest envelope,
+                                                        bool default_replicas) {
+  const base::Instant deadline = broker.loop0().now() + kStartingBrokersWait;
+  if (default_replicas && !co_await await_default_replicas(&broker, deadline))
+    co_return std::nullopt;
   const auto answer =
       co_await broker.controller_channel().call<wire::EnvelopeResponse>(std::move(envelope));
   if (!answer || answer->error_code != wire::ErrorCode::kNone || !answer->response_data) {
@@ -64,13 +71,15 @@ rt::Task<std::map<base::TopicName, TopicNotCreated>> create_topics_as_caller(
   std::optional<wire::CreateTopicsResponse> created;
   if (frame) {
     auto envelope = envelope_of(context, frame->flatten().slice(sizeof(std::int32_t)));
-    created = co_await rt::call(shard->loop(), shard->broker().loop0(),
-                                ask(shard->broker(), std::move(envelope)));
+    created =
+        co_await rt::call(shard->loop(), shard->broker().loop0(),
+                          ask(shard->broker(), std::move(envelope), has_default_replicas(request)));
   }
   std::map<base::TopicName, TopicNotCreated> failed;
   if (!created) {
     for (const auto& topic : request.topics) {
-      failed[topic.name] = {wire::ErrorCode::kRequestTimedOut, "No controller has responded."};
+      failed[topic.name] = {wire::ErrorCode::kRequestTimedOut,
+                            "No controller has responded, or brokers are still starting."};
     }
     co_return failed;
   }

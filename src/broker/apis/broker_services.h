@@ -47,6 +47,8 @@ class BrokerServices : public ReplicationServices {
   virtual rt::Task<> remove_awaited_topics(ApiContext* shard, std::set<base::TopicName>* names) = 0;
 
   // Loop 0.
+  // For how long the broker has served clients; zero before that.
+  [[nodiscard]] virtual base::Duration time_serving() const = 0;
   [[nodiscard]] virtual const FeatureList& features() const = 0;
   [[nodiscard]] virtual RaftDriver& raft() const = 0;
   // For longer than an election takes, the node has not heard of the quorum's leader.

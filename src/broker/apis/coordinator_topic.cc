@@ -9,7 +9,9 @@
 #include "apis/broker_services.h"
 #include "apis/forward.h"
 #include "apis/internal_replicas.h"
+#include "config/replication_floor.h"
 #include "config/share_settings.h"
+#include "metadata/default_copies.h"
 #include "replication/topic_lookup.h"
 #include "wire/create_topics_request.h"
 #include "wire/create_topics_response.h"
@@ -26,6 +28,7 @@ struct WantedTopic {
   std::string_view log_name;
   std::string_view users;
   std::string_view factor_key;
+  std::string_view min_isr_key = {};
 
   void set(std::string name, std::string value) {
     auto& config = topic.configs.emplace_back();
@@ -58,7 +61,8 @@ WantedTopic wanted_for(const config::BrokerConfig& config, std::int16_t offsets_
   }
   WantedTopic wanted{.log_name = "transactions",
                      .users = "transactions",
-                     .factor_key = "transaction.state.log.replication.factor"};
+                     .factor_key = "transaction.state.log.replication.factor",
+                     .min_isr_key = "transaction.state.log.min.isr"};
   wanted.topic.name = base::TopicName(std::string(kTransactionsTopic));
   wanted.topic.num_partitions = settings.topic_partitions;
   wanted.topic.replication_factor = static_cast<std::int16_t>(settings.topic_replication_factor);
@@ -75,9 +79,10 @@ WantedTopic wanted_for_shares(const config::Layers& layers, std::int16_t offsets
   config::ShareCoordinatorSettings settings = config::resolve_share_coordinator(layers);
   WantedTopic wanted{.log_name = "groups",
                      .users = "share groups",
-                     .factor_key = "share.coordinator.state.topic.replication.factor"};
+                     .factor_key = "share.coordinator.state.topic.replication.factor",
+                     .min_isr_key = "share.coordinator.state.topic.min.isr"};
   if (!layers.is_set(wanted.factor_key)) settings.topic_replication_factor = offsets_replicas;
-  if (!layers.is_set("share.coordinator.state.topic.min.isr")) {
+  if (!layers.is_set(wanted.min_isr_key)) {
     settings.topic_min_isr = std::min(settings.topic_min_isr, settings.topic_replication_factor);
   }
   wanted.topic.name = base::TopicName(std::string(kShareStateTopic));
@@ -93,6 +98,17 @@ WantedTopic wanted_for_shares(const config::Layers& layers, std::int16_t offsets
   return wanted;
 }
 
+// A minimum that was capped for a small cluster would stay when the topic gains replicas.
+void leave_minimum_to_cluster(const config::Layers& layers, const metadata::Image& image,
+                              WantedTopic& wanted) {
+  if (wanted.topic.replication_factor >= config::kSafeReplicas ||
+      layers.is_set(wanted.min_isr_key) || !metadata::has_min_isr_by_replicas(image)) {
+    return;
+  }
+  std::erase_if(wanted.topic.configs,
+                [](const auto& setting) { return setting.name == config::kMinIsrKey; });
+}
+
 }  // namespace
 
 CoordinatorTopic::CoordinatorTopic(BrokerServices& broker, Of of)
@@ -103,12 +119,12 @@ rt::Task<> CoordinatorTopic::create() {
   rt::Loop& loop = broker_->loop0();
   const config::BrokerConfig& config = broker_->config();
   wanted_since_ = wanted_since_.value_or(loop.now());
-  const std::int16_t replicas =
-      internal_replicas(config.offsets.topic_replication_factor, loop.now() - *wanted_since_,
-                        config.layers, *broker_->image());
-  const WantedTopic wanted = of_ == Of::kGroups   ? wanted_for(config.offsets, replicas)
-                             : of_ == Of::kShares ? wanted_for_shares(config.layers, replicas)
-                                                  : wanted_for(config, replicas);
+  const auto replicas = internal_replicas(*broker_, loop.now() - *wanted_since_);
+  if (!replicas) co_return;
+  WantedTopic wanted = of_ == Of::kGroups   ? wanted_for(config.offsets, *replicas)
+                       : of_ == Of::kShares ? wanted_for_shares(config.layers, *replicas)
+                                            : wanted_for(config, *replicas);
+  leave_minimum_to_cluster(config.layers, *broker_->image(), wanted);
   const base::TopicName& topic_name = wanted.topic.name;
   if (broker_->image()->topic(topic_name.view()) != nullptr || loop.now() < refused_until_)
     co_return;
@@ -120,14 +136,6 @@ rt::Task<> CoordinatorTopic::create() {
   const auto* topic = answer && !answer->topics.empty() ? &answer->topics.front() : nullptr;
   if (topic != nullptr && (topic->error_code == wire::ErrorCode::kNone ||
                            topic->error_code == wire::ErrorCode::kTopicAlreadyExists)) {
-    if (topic->error_code == wire::ErrorCode::kNone &&
-        wanted.topic.replication_factor == replicas &&
-        replicas < config.offsets.topic_replication_factor) {
-      LOG_WARN(loop.log(), wanted.log_name,
-               "{topic} gets only one replica on each of the {brokers} brokers; when there are "
-               "more, run moldau cluster replicate",
-               topic_name, replicas);
-    }
     co_await catch_up(broker_);
     co_return;
   }

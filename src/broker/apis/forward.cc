@@ -6,6 +6,7 @@
 #include "apis/api_context.h"
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
+#include "apis/internal_replicas.h"
 #include "apis/security/commit_rights.h"
 #include "rt/call.h"
 #include "wire/default_principal_data.h"
@@ -136,11 +137,26 @@ rt::Task<std::expected<base::SharedBytes, wire::ErrorCode>> ask_controller(ApiCo
                                                     : wire::ErrorCode::kUnknownServerError);
 }
 
+bool has_default_replicas(const wire::CreateTopicsRequest& request) {
+  return std::ranges::any_of(request.topics, [](const auto& topic) {
+    return topic.replication_factor == -1 && topic.assignments.empty();
+  });
+}
+
 rt::Task<Answer> forward_message(ApiContext* shard, Request request,
                                  std::unique_ptr<ForwardedMessage> message) {
   if (auto refused = message->read(*shard, request)) co_return std::move(*refused);
-  auto frame = co_await ask_controller(*shard, request.context, request.frame,
-                                       message->deadline(shard->loop().now()));
+  const base::Instant deadline = message->deadline(shard->loop().now());
+  if (message->takes_default_replicas() &&
+      !co_await rt::call(shard->loop(), shard->broker().loop0(),
+                         await_default_replicas(&shard->broker(), deadline))) {
+    LOG_WARN(shard->loop().log(), "forward",
+             "the topics of {peer} are not created yet, since further brokers may be starting; "
+             "try again, or name a replication factor",
+             request.context.peer.to_string());
+    co_return message->refuse(*shard, request.context, wire::ErrorCode::kRequestTimedOut);
+  }
+  auto frame = co_await ask_controller(*shard, request.context, request.frame, deadline);
   if (!frame) co_return message->refuse(*shard, request.context, frame.error());
   base::Milliseconds32 throttle(0);
   if (has_quotas(*shard)) throttle = co_await pause_after_request(*shard, request.context);

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <algorithm>
+#include <concepts>
 #include <expected>
 #include <memory>
 
@@ -67,12 +68,16 @@ Answer throttled_frame(ApiContext& shard, const RequestContext& context, base::S
   return answered;
 }
 
+[[nodiscard]] bool has_default_replicas(const wire::CreateTopicsRequest& request);
+
 // The steps of forwarding that depend on the message type.
 class ForwardedMessage {
  public:
   virtual ~ForwardedMessage() = default;
   virtual std::optional<Answer> read(ApiContext& shard, const Request& request) = 0;
   [[nodiscard]] virtual base::Instant deadline(base::Instant now) const = 0;
+  // Whether it creates a topic with the default replication factor.
+  [[nodiscard]] virtual bool takes_default_replicas() const = 0;
   virtual Answer refuse(ApiContext& shard, const RequestContext& context,
                         wire::ErrorCode error) const = 0;
   virtual Answer respond(ApiContext& shard, const RequestContext& context, base::SharedBytes frame,
@@ -87,6 +92,13 @@ class ForwardedAs final : public ForwardedMessage {
   }
   [[nodiscard]] base::Instant deadline(base::Instant now) const override {
     return deadline_of(message_, now);
+  }
+  [[nodiscard]] bool takes_default_replicas() const override {
+    if constexpr (std::same_as<RequestType, wire::CreateTopicsRequest>) {
+      return has_default_replicas(message_);
+    } else {
+      return false;
+    }
   }
   Answer refuse(ApiContext& shard, const RequestContext& context,
                 wire::ErrorCode error) const override {

@@ -308,9 +308,10 @@ rt::Task<> replace_ids_by_min_isrs(BrokerServices* broker, wire::MetadataRespons
   for (auto& entry : response->topics) {
     const metadata::Topic* topic = image->topic(std::exchange(entry.topic_id, {}));
     if (topic == nullptr) continue;
-    const auto min_isr = broker->publisher().topic_config(*topic)->min_insync_replicas;
-    entry.unknown_tags.push_back(wire::hidden_min_isr_tag(static_cast<std::uint32_t>(min_isr)));
-    const metadata::Minimum minimum = metadata::minimum_of(*image, topic->name.view(), min_isr);
+    const metadata::Minimum minimum =
+        metadata::minimum_of(*image, topic->name.view(), *broker->publisher().topic_config(*topic));
+    entry.unknown_tags.push_back(wire::hidden_min_isr_tag(
+        static_cast<std::uint32_t>(metadata::shown_min_isr(minimum, *topic))));
     if (minimum.has_rack_rule())
       entry.unknown_tags.push_back(metadata::hidden_rack_rule_tag(minimum));
   }

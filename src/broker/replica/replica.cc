@@ -359,6 +359,7 @@ Output Replica::step(const LogStartAdvanced& input, base::Instant) {
 Output Replica::step(const MinIsrChanged& input, base::Instant now) {
   Output out;
   minimum_.replicas = input.min_insync_replicas;
+  minimum_.by_replicas = input.by_replicas;
   advance_high_watermark(now, out);
   return out;
 }

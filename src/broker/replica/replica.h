@@ -160,6 +160,7 @@ struct LogStartAdvanced {
 };
 struct MinIsrChanged {
   std::int32_t min_insync_replicas = 1;
+  bool by_replicas = false;  // as in metadata::Minimum
 };
 // From this offset on the log says that no other replica has its records. To keep that true, a
 // leader neither sends nor commits them.

@@ -48,7 +48,7 @@ namespace moldau::broker {
           .partition_epoch = registration.partition_epoch,
           .replicas = registration.replicas.to_vector(),
           .isr = registration.isr.to_vector(),
-          .uncounted_replicas = uncounted_replicas(registration),
+          .uncounted_replicas = uncounted_replicas(registration, minimum.by_replicas),
           .eligible = registration.eligible_leader_replicas.contains(self),
           .minimum = minimum,
           .racks = racks_for_commits(image, id, registration, minimum)};

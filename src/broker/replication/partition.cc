@@ -189,8 +189,7 @@ void Partition::set_registration(const metadata::Partition& registration) {
   replicated_ = registration.replicas.size() > 1;
   follower_.note_registration(registration);
   const ImagePtr image = replicas_->image();
-  const metadata::Minimum minimum =
-      metadata::minimum_of(*image, topic_.view(), config_->min_insync_replicas);
+  const metadata::Minimum minimum = metadata::minimum_of(*image, topic_.view(), *config_);
   recovery_.repair.set_isr_has_spare(metadata::can_commit_without(
       registration.isr.span(), replicas_->node_id(), metadata::racks_in(*image), minimum));
   const bool on_request = recovery_.claims.is_elected_on_request(registration);
@@ -230,7 +229,8 @@ void Partition::set_config(std::shared_ptr<const config::TopicConfig> config) {
   }
   notify(&PartitionObserver::setup_changed);
   if (!replica_ || epoch_has_ended(*replicas_->image(), id_, replica_->leader_epoch())) return;
-  apply(replica_->step(replica::MinIsrChanged{config_->min_insync_replicas}, now()));
+  const auto minimum = metadata::minimum_of(*replicas_->image(), topic_.view(), *config_);
+  apply(replica_->step(replica::MinIsrChanged{minimum.replicas, minimum.by_replicas}, now()));
 }
 
 void Partition::cut_moved() {

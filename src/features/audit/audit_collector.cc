@@ -79,12 +79,10 @@ rt::Task<> AuditCollector::create_topic() {
   next_creation_ = loop_->now() + kCollectRetry;
   const base::Instant since = missing_since_.value_or(loop_->now());
   missing_since_ = since;
-  const config::BrokerConfig& config = broker_->config();
-  const std::int16_t replicas =
-      internal_replicas(config.offsets.topic_replication_factor, loop_->now() - since,
-                        config.layers, *broker_->image());
+  const auto replicas = internal_replicas(*broker_, loop_->now() - since);
+  if (!replicas) co_return;
   const auto answer = co_await broker_->controller_channel().call<wire::CreateTopicsResponse>(
-      audit_topic_request(replicas));
+      audit_topic_request(*replicas));
   if (!answer || answer->topics.empty() || loop_->now() - since < kAuditTopicPatience) co_return;
   const auto& topic = answer->topics.front();
   if (topic.error_code == wire::ErrorCode::kNone) co_return;

@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "config/rack_settings.h"
+#include "config/replication_floor.h"
+#include "metadata/default_copies.h"
 #include "metadata/node_kind.h"
 #include "metadata/rack_rules.h"
 
@@ -14,8 +16,6 @@ namespace moldau::controller {
 namespace {
 
 constexpr std::string_view kDefaultPartitionsKey = "num.partitions";
-constexpr std::string_view kDefaultReplicasKey = "default.replication.factor";
-constexpr std::string_view kDefaultMinIsrKey = "min.insync.replicas";
 
 std::string feature_of_key(std::string_view key) { return "moldau." + std::string(key); }
 
@@ -24,11 +24,12 @@ bool leaves_to_brokers(const Settings& settings, std::string_view key) {
   return !settings.combined && !settings.layers.is_set(key);
 }
 
+// 0 if no broker announces the key, or this controller does not leave it to them.
 std::int32_t announced_default(const Settings& settings, const metadata::Image& image,
-                               std::string_view key, std::int32_t own) {
-  if (!leaves_to_brokers(settings, key)) return own;
+                               std::string_view key) {
+  if (!leaves_to_brokers(settings, key)) return 0;
   const std::string name = feature_of_key(key);
-  std::int32_t largest = own;
+  std::int32_t largest = 0;
   for (const auto& [id, broker] : image.brokers()) {
     const auto found = broker.features.find(name);
     if (found != broker.features.end())
@@ -50,16 +51,18 @@ bool new_cluster_serves_rack_rules(const metadata::Image& image,
 
 void announce_topic_defaults(const config::BrokerConfig& config,
                              wire::BrokerRegistrationRequest& request) {
-  for (const auto& [key, value] :
-       {std::pair(kDefaultPartitionsKey, config.topics.partitions),
-        std::pair(kDefaultReplicasKey, config.topics.replication_factor),
-        std::pair(kDefaultMinIsrKey, config.log.topic_defaults.min_insync_replicas)}) {
-    if (value <= 1) continue;
+  const auto announce = [&request](std::string_view key, std::int32_t value) {
     auto& feature = request.features.emplace_back();
     feature.name = feature_of_key(key);
     feature.max_supported_version = static_cast<std::int16_t>(
         std::min<std::int32_t>(value, std::numeric_limits<std::int16_t>::max()));
+  };
+  if (config.topics.partitions > 1) announce(kDefaultPartitionsKey, config.topics.partitions);
+  if (config.layers.is_set(config::kDefaultReplicasKey)) {
+    announce(config::kDefaultReplicasKey, config.topics.replication_factor);
   }
+  const bool has_min_isr = config.layers.is_set(config::kMinIsrKey);
+  announce(config::kMinIsrKey, has_min_isr ? config.log.topic_defaults.min_insync_replicas : 0);
   for (const std::string_view key : config::kRackKeys) {
     const auto value = config.layers.file.find(key);
     if (value == config.layers.file.end()) continue;
@@ -70,28 +73,40 @@ void announce_topic_defaults(const config::BrokerConfig& config,
 }
 
 std::int32_t default_partitions(const Settings& settings, const metadata::Image& image) {
-  return announced_default(settings, image, kDefaultPartitionsKey, settings.topics.partitions);
+  return std::max(settings.topics.partitions,
+                  announced_default(settings, image, kDefaultPartitionsKey));
 }
 
-std::int32_t default_replicas(const Settings& settings, const metadata::Image& image) {
-  return announced_default(settings, image, kDefaultReplicasKey,
-                           settings.topics.replication_factor);
+std::optional<std::int32_t> default_replicas(const Settings& settings,
+                                             const metadata::Image& image) {
+  const std::int32_t announced = announced_default(settings, image, config::kDefaultReplicasKey);
+  if (announced > 0) return announced;
+  if (settings.layers.is_set(config::kDefaultReplicasKey) || metadata::has_kafka_node(image)) {
+    return settings.topics.replication_factor;
+  }
+  return std::nullopt;
+}
+
+std::optional<std::int32_t> announced_min_isr(const metadata::Features& features) {
+  const auto found = features.find(feature_of_key(config::kMinIsrKey));
+  if (found == features.end()) return std::nullopt;
+  return found->second.max;
 }
 
 void adopt_min_isr(const Settings& settings, const metadata::Image& image,
                    const wire::BrokerRegistrationRequest& request,
                    std::vector<metadata::Record>& records) {
   const bool is_new = image.brokers().empty() && image.topics().empty();
-  if (!is_new || !image.elr_enabled() || !leaves_to_brokers(settings, kDefaultMinIsrKey)) return;
+  if (!is_new || !image.elr_enabled() || !leaves_to_brokers(settings, config::kMinIsrKey)) return;
   const auto& for_all = image.configs(metadata::ResourceType::kBroker, "");
-  const auto stored = for_all.find(kDefaultMinIsrKey);
+  const auto stored = for_all.find(config::kMinIsrKey);
   if (stored != for_all.end() && stored->second != "1") return;
-  const auto wanted = std::ranges::find(request.features, feature_of_key(kDefaultMinIsrKey),
+  const auto wanted = std::ranges::find(request.features, feature_of_key(config::kMinIsrKey),
                                         &wire::BrokerRegistrationRequest::Feature::name);
   if (wanted == request.features.end() || wanted->max_supported_version <= 1) return;
   wire::ConfigRecord record;
   record.resource_type = std::to_underlying(metadata::ResourceType::kBroker);
-  record.name = kDefaultMinIsrKey;
+  record.name = config::kMinIsrKey;
   record.value = std::to_string(wanted->max_supported_version);
   records.push_back({.record = std::move(record), .version = 0});
 }

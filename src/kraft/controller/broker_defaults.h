@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "config/broker_config.h"
@@ -20,14 +21,20 @@ void announce_topic_defaults(const config::BrokerConfig& config,
                              wire::BrokerRegistrationRequest& request);
 
 // These return the default partition count and replication factor of a new topic. If the registered
-// brokers announce different values, the largest is used.
+// brokers announce different values, the largest is used. The factor is empty if no file sets it
+// and no node runs Apache Kafka: metadata/default_copies.h applies then.
 [[nodiscard]] std::int32_t default_partitions(const Settings& settings,
                                               const metadata::Image& image);
-[[nodiscard]] std::int32_t default_replicas(const Settings& settings, const metadata::Image& image);
+[[nodiscard]] std::optional<std::int32_t> default_replicas(const Settings& settings,
+                                                           const metadata::Image& image);
+
+// Returns min.insync.replicas of a broker's file, or 0 if the file lacks it. The result is empty
+// for Apache Kafka, and for 0.21.0 unless the value is above 1.
+[[nodiscard]] std::optional<std::int32_t> announced_min_isr(const metadata::Features& features);
 
 // Adds a record that takes min.insync.replicas from the first broker of a new cluster. With
-// eligible leader replicas the cluster stores one such value, and a controller whose file lacks the
-// key has stored 1, which this replaces.
+// eligible leader replicas, a controller of Apache Kafka or 0.21.0 whose file lacks the key has
+// stored 1, which this replaces.
 void adopt_min_isr(const Settings& settings, const metadata::Image& image,
                    const wire::BrokerRegistrationRequest& request,
                    std::vector<metadata::Record>& records);

@@ -28,8 +28,8 @@ TopicConfig harmless_part_of(const TopicConfig& asked) {
   take(&T::segment_time, &T::segment_jitter, &T::index_interval_bytes, &T::preallocate,
        &T::flush_messages, &T::flush_interval, &T::file_delete_delay, &T::producer_id_expiration);
   take(&T::compression_type, &T::gzip_level, &T::lz4_level, &T::zstd_level, &T::timestamp_type);
-  take(&T::unclean_leader_election, &T::min_insync_replicas, &T::leader_throttled_replicas,
-       &T::follower_throttled_replicas);
+  take(&T::unclean_leader_election, &T::min_insync_replicas, &T::min_insync_replicas_set,
+       &T::leader_throttled_replicas, &T::follower_throttled_replicas);
   take(&T::cleanup_delete, &T::fork_epoch, &T::inherited_epoch, &T::unreadable_key, &T::protection);
   // They have no effect without compaction and schemas.
   take(&T::delete_retention, &T::min_compaction_lag, &T::max_compaction_lag,

@@ -567,7 +567,6 @@ Properties default_properties(std::string_view data_dir) {
   properties.set("controller.listener.names", "CONTROLLER");
   properties.set("controller.quorum.bootstrap.servers", "127.0.0.1:9093");
   properties.set("log.dirs", data_dir);
-  properties.set("offsets.topic.replication.factor", "1");
   return properties;
 }
 

@@ -110,6 +110,13 @@ std::vector<Entry> describe_topic(const Layers& broker, const Values& overrides)
   return entries;
 }
 
+void show_default(std::vector<Entry>& entries, std::string_view key, std::int32_t value) {
+  const auto entry = std::ranges::find(entries, key, &Entry::name);
+  if (entry == entries.end() || entry->source != Source::kDefault) return;
+  entry->value = std::to_string(value);
+  for (Synonym& synonym : entry->synonyms) synonym.value = entry->value;
+}
+
 std::vector<Entry> describe_broker(const Layers& broker) {
   std::vector<Entry> entries;
   for (const Key& key : keys(Scope::kBroker)) {

@@ -4,6 +4,7 @@
 // (4.4).
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -33,6 +34,9 @@ struct Entry {
 [[nodiscard]] std::vector<Entry> describe_group(const Layers& broker, const Values& overrides);
 [[nodiscard]] std::vector<Entry> describe_client_metrics(const Layers& broker,
                                                          const Values& values);
+
+// Shows `value` for `key` if nobody has set it, for a default that depends on the cluster.
+void show_default(std::vector<Entry>& entries, std::string_view key, std::int32_t value);
 
 // Why a key has no effect on the node whose documentation of it this is, for clients; empty when it
 // has, and when the node is none of ours.

@@ -178,20 +178,6 @@ TEST(ImageVariables, EscapesCountWhereABackslashMeansNothingElse) {
   EXPECT_EQ(node["ssl.keystore.key"], "-----BEGIN K-----\nA");
 }
 
-TEST(ImageVariables, InternalTopicsFollowTheSizeOfTheCluster) {
-  const auto replicas = [](Values variables) {
-    return Container(std::move(variables))["offsets.topic.replication.factor"];
-  };
-  const std::string voters = "KAFKA_CONTROLLER_QUORUM_VOTERS";
-  EXPECT_EQ(replicas({{voters, "1@a:1"}}), "1");
-  EXPECT_EQ(replicas({{voters, "1@a:1,2@b:1"}}), "2");
-  EXPECT_EQ(replicas({{voters, "1@a:1,2@b:1,3@c:1,4@d:1,5@e:1"}}), "3");
-  EXPECT_EQ(replicas({{voters, "9@a:1"}, {"KAFKA_PROCESS_ROLES", "broker"}}), "3");
-  EXPECT_EQ(replicas({{"KAFKA_INITIAL_CONTROLLERS", "1@a:1:A,2@b:1:B,3@c:1:C"}}), "3");
-  EXPECT_EQ(replicas({{voters, "1@a:1,2@b:1"}, {"KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR", "1"}}),
-            "1");
-}
-
 TEST(ImageVariables, OnlyANodeThatMayBeTheOnlyBrokerAdvertisesLocalhost) {
   const std::string voters = "KAFKA_CFG_CONTROLLER_QUORUM_VOTERS";
   EXPECT_EQ(Container(Values{{voters, "1@a:9093,2@b:9093"}})["advertised.listeners"], "unset");

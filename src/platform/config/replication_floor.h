@@ -12,6 +12,9 @@
 
 namespace moldau::config {
 
+inline constexpr std::string_view kDefaultReplicasKey = "default.replication.factor";
+inline constexpr std::string_view kOffsetsReplicasKey = "offsets.topic.replication.factor";
+inline constexpr std::string_view kMinIsrKey = "min.insync.replicas";
 inline constexpr std::string_view kReplicationFloorKey = "moldau.replication.floor";
 // With this replication factor and min.insync.replicas, the loss of a broker neither stops writes
 // nor loses an acknowledged record.

@@ -11,6 +11,7 @@
 #include "config/layers.h"
 #include "config/link_history.h"
 #include "config/protection_rules.h"
+#include "config/replication_floor.h"
 #include "config/residency.h"
 #include "config/table.h"
 #include "config/tier_settings.h"
@@ -210,6 +211,7 @@ TopicConfig resolve_topic(const Layers& broker, const Values& overrides) {
   read_segments(values, topic);
   read_records(values, topic);
   read_replicas(values, topic);
+  topic.min_insync_replicas_set = overrides.contains(kMinIsrKey) || broker.is_set(kMinIsrKey);
   read_schemas(values, topic);
   values.read("moldau.lookup", topic.lookup);
   values.read("moldau.fork.epoch", topic.fork_epoch);

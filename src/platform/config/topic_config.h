@@ -56,7 +56,9 @@ struct TopicConfig {
   bool cleanup_compact = false;
   bool cleanup_delete = true;
   bool unclean_leader_election = false;
+  // metadata::minimum_of() has the value that is in force.
   std::int32_t min_insync_replicas = 1;
+  bool min_insync_replicas_set = false;  // by the topic, the cluster or the broker's file
   CompressionType compression_type = CompressionType::kProducer;
   std::int32_t gzip_level = -1;
   std::int32_t lz4_level = 9;

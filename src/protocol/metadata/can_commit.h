@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/ids.h"
+#include "config/replication_floor.h"
 
 namespace moldau::metadata {
 
@@ -30,13 +31,18 @@ struct Minimum {
   std::int32_t replicas = 1;  // min.insync.replicas
   std::int32_t racks = 1;     // moldau.min.insync.racks
   std::int32_t regions = 1;   // moldau.min.insync.regions
+  // Nobody has set min.insync.replicas, so a partition with fewer than three replicas commits on
+  // one.
+  bool by_replicas = false;
 
   [[nodiscard]] constexpr bool has_rack_rule() const { return racks > 1 || regions > 1; }
   // Returns this minimum for a partition with `count` replicas. Only the number of replicas is
   // capped, never the racks or regions.
   [[nodiscard]] constexpr Minimum capped_at(std::size_t count) const {
-    return {std::cmp_less(count, replicas) ? static_cast<std::int32_t>(count) : replicas, racks,
-            regions};
+    if (by_replicas && std::cmp_less(count, config::kSafeReplicas)) count = std::min(count, 1UZ);
+    Minimum capped = *this;
+    if (std::cmp_less(count, replicas)) capped.replicas = static_cast<std::int32_t>(count);
+    return capped;
   }
   // Returns a minimum with the same racks and regions that any number of replicas meets.
   [[nodiscard]] constexpr Minimum racks_only() const { return {0, racks, regions}; }

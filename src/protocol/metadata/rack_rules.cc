@@ -59,18 +59,50 @@ std::vector<std::string_view> holders_of_rack_rules(const Image& image) {
   return names;
 }
 
-Minimum minimum_of(const Image& image, std::string_view topic, std::int32_t replicas) {
-  if (!rack_rules_count(image)) return {.replicas = replicas};
+namespace {
+
+std::optional<std::int32_t> chosen_min_isr(const config::TopicConfig& config) {
+  return config.min_insync_replicas_set ? std::optional(config.min_insync_replicas) : std::nullopt;
+}
+
+Minimum with_replicas(const Image& image, Minimum minimum, std::optional<std::int32_t> replicas) {
+  // Not has_min_isr_by_replicas(): a broker's image can be ahead of its configurations, and the
+  // minimum must not fall to 1 on its way to a stored value.
+  minimum.by_replicas = !replicas && image.elr_enabled();
+  minimum.replicas = replicas.value_or(minimum.by_replicas ? config::kSafeMinIsr : 1);
+  return minimum;
+}
+
+}  // namespace
+
+Minimum minimum_of(const Image& image, std::string_view topic, const config::TopicConfig& config) {
+  return minimum_of(image, topic, chosen_min_isr(config));
+}
+
+Minimum minimum_of(const Image& image, std::string_view topic,
+                   std::optional<std::int32_t> replicas) {
+  if (!rack_rules_count(image)) return with_replicas(image, {}, replicas);
   return minimum_with(image, image.configs(ResourceType::kTopic, topic), replicas);
 }
 
-Minimum minimum_with(const Image& image, const ConfigValues& of_topic, std::int32_t replicas) {
+Minimum minimum_with(const Image& image, const ConfigValues& of_topic,
+                     const config::TopicConfig& config) {
+  return minimum_with(image, of_topic, chosen_min_isr(config));
+}
+
+Minimum minimum_with(const Image& image, const ConfigValues& of_topic,
+                     std::optional<std::int32_t> replicas) {
   // A topic's own value brings the level with it. One for all brokers may be unchecked.
-  Minimum minimum = rack_rules_count(image)
-                        ? stored_minimum(of_topic, image.configs(ResourceType::kBroker, ""))
-                        : stored_minimum(of_topic, {});
-  minimum.replicas = replicas;
-  return minimum;
+  const Minimum racks = rack_rules_count(image)
+                            ? stored_minimum(of_topic, image.configs(ResourceType::kBroker, ""))
+                            : stored_minimum(of_topic, {});
+  return with_replicas(image, racks, replicas);
+}
+
+std::int32_t shown_min_isr(const Minimum& minimum, const Topic& topic) {
+  const Partition* first = topic.partitions.find(base::PartitionIndex(0));
+  if (!minimum.by_replicas || first == nullptr) return minimum.replicas;
+  return minimum.capped_at(first->replicas.size() - first->adding_replicas.size()).replicas;
 }
 
 bool can_commit_without(std::span<const base::BrokerId> members, base::BrokerId leaver,

@@ -4,11 +4,13 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "config/topic_config.h"
 #include "metadata/can_commit.h"
 #include "metadata/image.h"
 
@@ -34,11 +36,22 @@ namespace moldau::metadata {
 // topic's value overrides the cluster's, and a value that does not parse is ignored.
 [[nodiscard]] Minimum stored_minimum(const ConfigValues& of_topic, const ConfigValues& of_cluster);
 
-// Returns the minimum that is in force for a topic whose min.insync.replicas is `replicas`.
-[[nodiscard]] Minimum minimum_of(const Image& image, std::string_view topic, std::int32_t replicas);
-// Returns what minimum_of() would for a topic that is about to get the settings `of_topic`.
+// Returns the minimum that is in force for a topic with this configuration. Minimum::capped_at()
+// gives that of one partition.
+[[nodiscard]] Minimum minimum_of(const Image& image, std::string_view topic,
+                                 const config::TopicConfig& config);
+// The same from min.insync.replicas alone. `replicas` is empty if nothing sets that key.
+[[nodiscard]] Minimum minimum_of(const Image& image, std::string_view topic,
+                                 std::optional<std::int32_t> replicas);
+// These return what minimum_of() would for a topic that is about to get the settings `of_topic`.
 [[nodiscard]] Minimum minimum_with(const Image& image, const ConfigValues& of_topic,
-                                   std::int32_t replicas);
+                                   const config::TopicConfig& config);
+[[nodiscard]] Minimum minimum_with(const Image& image, const ConfigValues& of_topic,
+                                   std::optional<std::int32_t> replicas);
+
+// Returns the min.insync.replicas that clients are told for a topic. As in Kafka, a value that is
+// set is not capped at the replicas.
+[[nodiscard]] std::int32_t shown_min_isr(const Minimum& minimum, const Topic& topic);
 
 // Returns whether `members` could commit without `leaver`.
 [[nodiscard]] bool can_commit_without(std::span<const base::BrokerId> members,

@@ -170,7 +170,7 @@ json::value setting_value(const std::string& key, const std::optional<std::strin
   return json::object{{"text", *value}, {"spoken", survey::spoken_value(key, *value)}};
 }
 
-// The controller stores min.insync.replicas for all brokers, also when it has its default.
+// A controller may store min.insync.replicas for all brokers, also when it has its default.
 bool differs_from_default(const survey::DescribedSetting& setting) {
   const auto source = static_cast<config::Source>(setting.config_source);
   if (source == config::Source::kDefault) return setting.read_only;  // A link has set it.

@@ -11,9 +11,12 @@
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
 #include "apis/response_sizes.h"
+#include "base/number_text.h"
 #include "config/describe.h"
 #include "config/rack_settings.h"
+#include "config/replication_floor.h"
 #include "controller/topic_name.h"
+#include "metadata/default_copies.h"
 #include "metadata/rack_rules.h"
 #include "rt/work.h"
 
@@ -83,7 +86,7 @@ class Describer {
       case ConfigType::kBroker:
         if (name.empty()) return with_level_noted(config::describe_broker_defaults(layers_));
         if (auto why = not_this_node(name, " or empty string,")) return not_described(*why);
-        return with_level_noted(config::describe_broker(layers_));
+        return with_level_noted(with_default_copies(config::describe_broker(layers_)));
       case ConfigType::kBrokerLogger:
         if (name.empty()) return not_described("Broker id must not be empty");
         if (auto why = not_this_node(name, "")) return not_described(*why);
@@ -108,11 +111,41 @@ class Describer {
     if (auto problem = controller::topic_name_problem(name)) {
       return not_described(std::move(*problem), wire::ErrorCode::kInvalidTopicException);
     }
-    if (image_->topic(name) == nullptr) {
-      return not_described("", wire::ErrorCode::kUnknownTopicOrPartition);
-    }
+    const metadata::Topic* found = image_->topic(name);
+    if (found == nullptr) return not_described("", wire::ErrorCode::kUnknownTopicOrPartition);
     auto entries = config::describe_topic(layers_, image_->configs(ConfigType::kTopic, name));
     std::erase_if(entries, [this](const config::Entry& entry) { return awaits_level(entry); });
+    config::show_default(entries, config::kMinIsrKey,
+                         metadata::shown_min_isr(unset_minimum(), *found));
+    return entries;
+  }
+
+  [[nodiscard]] metadata::Minimum unset_minimum() const {
+    return metadata::minimum_with(*image_, {}, std::nullopt);
+  }
+
+  // Unset keys show what a new topic would get.
+  [[nodiscard]] std::vector<config::Entry> with_default_copies(
+      std::vector<config::Entry> entries) const {
+    const auto number = [&entries](std::string_view key) {
+      const auto entry = std::ranges::find(entries, key, &config::Entry::name);
+      return static_cast<std::int32_t>(base::parse_integer(entry->value.value_or("")).value_or(1));
+    };
+    if (!metadata::has_kafka_node(*image_)) {
+      const std::int32_t replicas = metadata::replicas_as_far_as_brokers(*image_);
+      config::show_default(entries, config::kDefaultReplicasKey, replicas);
+      config::show_default(entries, config::kOffsetsReplicasKey, replicas);
+      for (const std::string topic : {"transaction.state.log", "share.coordinator.state.topic"}) {
+        const std::string factor = topic + ".replication.factor";
+        config::show_default(entries, factor, number(config::kOffsetsReplicasKey));
+        const auto copies = static_cast<std::size_t>(number(factor));
+        if (!metadata::has_min_isr_by_replicas(*image_)) continue;
+        config::show_default(entries, topic + ".min.isr",
+                             unset_minimum().capped_at(copies).replicas);
+      }
+    }
+    const auto replicas = static_cast<std::size_t>(number(config::kDefaultReplicasKey));
+    config::show_default(entries, config::kMinIsrKey, unset_minimum().capped_at(replicas).replicas);
     return entries;
   }
 

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "apis/internal_replicas.h"
 #include "base/result.h"
 #include "client/partitioner.h"
 #include "config/memory_budget.h"
@@ -108,6 +109,10 @@ rt::Task<> PushWriter::drain() {
 }
 
 rt::Task<> PushWriter::create_topic() {
+  if (!co_await await_default_replicas(broker_, broker_->loop0().now() + kPushWriteTimeout)) {
+    retry(std::exchange(queue_, {}), "the topic waits for brokers that are starting");
+    co_return;
+  }
   wire::CreateTopicsRequest request;
   request.timeout_ms = kPushWriteTimeout;
   auto& topic = request.topics.emplace_back();

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "apis/forward.h"
+#include "apis/internal_replicas.h"
 #include "linker/link_node.h"
 #include "rt/call_all.h"
 
@@ -65,6 +66,15 @@ rt::Task<links::Reports> LocalCluster::gather(wire::ReportLinksRequest request) 
 rt::Task<std::vector<LocalCluster::Result>> LocalCluster::store(
     std::vector<links::Change> changes) {
   if (changes.empty()) co_return std::vector<Result>();
+  // A new mirror keeps its number of replicas.
+  const auto creates = [](const links::Change& change) { return change.replication_factor > 0; };
+  if (std::ranges::any_of(changes, creates) &&
+      !co_await broker::await_default_replicas(broker_, loop().now() + kStorePatience)) {
+    Result failed;
+    failed.error_code = wire::ErrorCode::kRequestTimedOut;
+    failed.error_message = "New topics wait for brokers that may be starting.";
+    co_return std::vector<Result>(changes.size(), failed);
+  }
   wire::ChangeLinksRequest request;
   request.changes = std::move(changes);
   broker::ControllerChannel& channel = broker_->controller_channel();

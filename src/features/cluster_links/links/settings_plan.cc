@@ -11,6 +11,8 @@
 #include "config/table.h"
 #include "links/protection_plan.h"
 #include "links/residency_plan.h"
+#include "metadata/default_copies.h"
+#include "metadata/rack_rules.h"
 #include "wire/link_commands.h"
 
 namespace moldau::links {
@@ -356,7 +358,12 @@ std::vector<std::string> setting_remarks(const Situation& situation, const LinkS
                         mirror.name() + " " + std::string(key) + "=" + there);
     }
   }
-  const std::string here = setting_here(situation, mirror, kMinInSync);
+  std::string here = setting_here(situation, mirror, kMinInSync);
+  if (!mirror.settings().contains(kMinInSync) &&
+      metadata::has_min_isr_by_replicas(*situation.image)) {
+    const auto unset = metadata::minimum_with(*situation.image, {}, std::nullopt);
+    here = std::to_string(metadata::shown_min_isr(unset, mirror.topic()));
+  }
   const std::string there = setting_in(source.settings, kMinInSync);
   if (base::parse_integer(here) < base::parse_integer(there) && !lists_setting(own, kMinInSync)) {
     remarks.push_back("min.insync.replicas is " + here + " here and " + there +

@@ -6,6 +6,7 @@
 
 #include "apis/broker_services.h"
 #include "apis/forward.h"
+#include "apis/internal_replicas.h"
 #include "apis/security/letter_orders.h"
 #include "config/residency.h"
 #include "rt/call.h"
@@ -27,6 +28,9 @@ config::Residency residency_of(const metadata::Image& image, std::string_view to
 rt::Task<std::expected<void, std::string>> create_letter_topic(BrokerServices* broker,
                                                                std::string name,
                                                                config::Residency residency) {
+  if (!co_await await_default_replicas(broker, broker->loop0().now() + kLetterTimeout)) {
+    co_return std::unexpected("topic " + name + " waits for brokers that are starting");
+  }
   wire::CreateTopicsRequest request;
   request.timeout_ms = kLetterTimeout;
   auto& topic = request.topics.emplace_back();

@@ -79,7 +79,7 @@ std::string RegistryLeader::lack_of_replicas() const {
   const auto* now = topic == nullptr ? nullptr : topic->partitions.find(partition_->id().partition);
   if (now == nullptr) return {};
   const metadata::Minimum wanted =
-      metadata::minimum_of(*image, topic->name.view(), partition_->config().min_insync_replicas);
+      metadata::minimum_of(*image, topic->name.view(), partition_->config());
   const metadata::RackOf racks = metadata::racks_in(*image);
   const metadata::Spread in_sync = metadata::spread_of(now->isr.span(), racks);
   if (metadata::can_commit(in_sync, wanted.capped_at(now->replicas.size()))) return {};

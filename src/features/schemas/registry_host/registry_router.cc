@@ -5,6 +5,7 @@
 
 #include "apis/broker_services.h"
 #include "apis/forward.h"
+#include "apis/internal_replicas.h"
 #include "apis/on_partition.h"
 #include "metadata/schemas_topic.h"
 #include "registry_host/registry_host.h"
@@ -36,6 +37,9 @@ rt::Task<RegistryReply> serve_on_partition(Located at, const RegistryQuestion* q
 rt::Task<std::string> create_schemas_topic(BrokerServices* broker) {
   wire::CreateTopicsRequest request;
   request.timeout_ms = std::chrono::seconds(10);
+  if (!co_await await_starting_brokers(broker, broker->loop0().now() + request.timeout_ms)) {
+    co_return "further brokers may be starting";
+  }
   auto& topic = request.topics.emplace_back();
   topic.name = base::TopicName(std::string(metadata::kSchemasTopic));
   topic.num_partitions = 1;

@@ -8,6 +8,7 @@
 #include "controller/internal/holds_a_replica.h"
 #include "controller/internal/own_state.h"
 #include "controller/internal/rack_checks.h"
+#include "metadata/default_copies.h"
 #include "metadata/node_kind.h"
 #include "wire/admin_tags.h"
 #include "wire/membership_tags.h"
@@ -271,6 +272,21 @@ void cordon_directories(const View& view, const BrokerRegistration& broker,
   records.push_back(view.record(std::move(change)));
 }
 
+void agree_with_broker(const View& view, const RegistrationRequest& request,
+                       std::vector<metadata::Record>& records) {
+  const metadata::Image& image = view.image();
+  if (!image.elr_enabled()) return;
+  const metadata::Features features = metadata::features_of(request);
+  const bool second = image.broker(request.broker_id) == nullptr && image.brokers().size() == 1;
+  if (metadata::has_min_isr_by_replicas(image)) {
+    agree_on_min_isr(view, &features, records);
+  } else if (second) {
+    unify_min_isr(view, 1, records);  // The first may have a value of its own.
+  } else {
+    adopt_min_isr(view.settings, image, request, records);
+  }
+}
+
 }  // namespace
 
 std::vector<metadata::Record> fence_broker(const View& view, const BrokerRegistration& broker) {
@@ -316,10 +332,8 @@ Decision<wire::BrokerRegistrationResponse> register_broker(const View& view, con
   } else {
     clean_up_incarnation(view, disks, request, existing, decision.records);
     doubt_new_addresses(view, record, decision.records);
-    adopt_min_isr(view.settings, view.image(), request, decision.records);
+    agree_with_broker(view, request, decision.records);
     adopt_rack_settings(view.settings, view.image(), request, decision.records);
-    const bool second = existing == nullptr && view.image().brokers().size() == 1;
-    if (second && view.image().elr_enabled()) unify_min_isr(view, decision.records);
     record.broker_epoch = base::BrokerEpoch(context.next_offset.value());
   }
   decision.response.broker_epoch = record.broker_epoch;

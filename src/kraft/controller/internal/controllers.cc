@@ -1,9 +1,11 @@
 #include <utility>
 
 #include "base/text.h"
+#include "config/replication_floor.h"
 #include "controller/bootstrap.h"
 #include "controller/internal/decisions.h"
 #include "controller/internal/own_state.h"
+#include "metadata/default_copies.h"
 #include "metadata/node_kind.h"
 
 namespace moldau::controller {
@@ -43,6 +45,10 @@ Decision<wire::ControllerRegistrationResponse> register_controller(
                                .min_supported_version = feature.min_supported_version,
                                .max_supported_version = feature.max_supported_version,
                                .unknown_tags = {}});
+  }
+  if (metadata::has_min_isr_by_replicas(view.image()) &&
+      metadata::runs_kafka(metadata::features_of(request))) {
+    unify_min_isr(view, 1, decision.records);
   }
   decision.records.push_back(view.record(std::move(record)));
   return decision;
@@ -98,6 +104,9 @@ Upkeep activation(const View& view, std::span<const metadata::Record> bootstrap)
       // metadata.version 3.6-IV1) may have committed a part of a fencing. If that broker is heard
       // again, it is never fenced, and no unfencing gives it its partitions back.
       elect_missing_leaders(view, {}, upkeep.records);
+      // Another controller may have admitted a node without storing a value.
+      agree_on_min_isr(view, nullptr, upkeep.records);
+      follow_minimums(view, upkeep.records);
     }
     return upkeep;
   }
@@ -112,9 +121,10 @@ Upkeep activation(const View& view, std::span<const metadata::Record> bootstrap)
     put(std::move(begin));
   }
   upkeep.records.insert(upkeep.records.end(), bootstrap.begin(), bootstrap.end());
-  if (bootstrap_level({bootstrap.begin(), bootstrap.end()}, metadata::kElrFeature) > 0) {
+  if (bootstrap_level({bootstrap.begin(), bootstrap.end()}, metadata::kElrFeature) > 0 &&
+      view.settings.layers.is_set(config::kMinIsrKey)) {
     const State empty;
-    unify_min_isr(View(empty, view.settings, view.sessions), upkeep.records);
+    unify_min_isr(View(empty, view.settings, view.sessions), 1, upkeep.records);
   }
   if (transactions) put(wire::EndTransactionRecord());
   upkeep.note = "the metadata log is empty: writes " +

@@ -55,11 +55,13 @@ std::vector<metadata::Record> partition_records(const View& view, const base::To
                                                 const metadata::Minimum& minimum);
 // An error when the cluster would have more partitions than it may.
 ApiError check_partition_count(const View& view, std::size_t more);
-// Places replicas; the error is one of Kafka's for this case.
+// Places replicas; the error is one of Kafka's for this case. With `on_stopping`, a broker in
+// controlled shutdown gets replicas like a fenced one if the others are too few.
 std::expected<std::vector<Assignment>, ApiError> place(const View& view, std::int32_t partitions,
                                                        std::int32_t replication_factor,
                                                        base::Rng& chance,
-                                                       const config::Values& settings);
+                                                       const config::Values& settings,
+                                                       bool on_stopping);
 // Checks brokers that a client named. Those that hold the replica already may be cordoned.
 ApiError check_replicas(const View& view, const std::vector<base::BrokerId>& brokers,
                         const metadata::Replicas& holders = {});
@@ -200,8 +202,15 @@ Decision<wire::UpdateFeaturesResponse> update_features(const View& view,
 
 // --- eligible_leaders.cc: what ELR asks of configs ---
 // Gives the cluster one min.insync.replicas, for all brokers must agree on when the high watermark
-// stands still.
-void unify_min_isr(const View& view, std::vector<metadata::Record>& records);
+// stands still. It is the stored one, or that of this controller's file, or `otherwise`.
+void unify_min_isr(const View& view, std::int32_t otherwise,
+                   std::vector<metadata::Record>& records);
+// Returns the one value that is closest to what is in force while none is stored.
+[[nodiscard]] std::int32_t min_isr_for_all(const View& view);
+// Calls unify_min_isr() if no value is stored, and a node would not follow Minimum::by_replicas:
+// its file sets the key, or it runs Apache Kafka or 0.21.0. `joining_broker` may be null.
+void agree_on_min_isr(const View& view, const metadata::Features* joining_broker,
+                      std::vector<metadata::Record>& records);
 // Appends what the records of a decision mean for the partitions whose minimum or racks they
 // change: the end of the ELR, and a new partition epoch. They take effect together (batches.h).
 void follow_minimums(const View& view, std::vector<metadata::Record>& records);

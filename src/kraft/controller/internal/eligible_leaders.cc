@@ -1,11 +1,16 @@
+#include <algorithm>
 #include <set>
 #include <utility>
 #include <variant>
 
 #include "base/planted.h"
 #include "config/rack_settings.h"
+#include "config/replication_floor.h"
+#include "controller/broker_defaults.h"
 #include "controller/internal/decisions.h"
+#include "metadata/default_copies.h"
 #include "metadata/moldau_version.h"
+#include "metadata/node_kind.h"
 
 namespace moldau::controller {
 namespace {
@@ -58,7 +63,8 @@ void follow_minimum_of(const View& after, const metadata::Topic& topic,
     // the replicas that this makes eligible. With a new epoch its request fails.
     const bool new_epoch =
         rises ? !base::planted(base::PlantedBug::kMinimumKeepsEpochs) : other_racks;
-    const bool ends_elr = now != old && !partition.eligible_leader_replicas.empty() &&
+    const bool differs = now.replicas != old.replicas || now.racks_only() != old.racks_only();
+    const bool ends_elr = differs && !partition.eligible_leader_replicas.empty() &&
                           !base::planted(base::PlantedBug::kEligibleKept);
     if (!new_epoch && !ends_elr) continue;
     wire::PartitionChangeRecord change;
@@ -78,8 +84,9 @@ void follow_minimum_of(const View& after, const metadata::Topic& topic,
 
 }  // namespace
 
-void unify_min_isr(const View& view, std::vector<metadata::Record>& records) {
-  const std::string key = "min.insync.replicas";
+void unify_min_isr(const View& view, std::int32_t otherwise,
+                   std::vector<metadata::Record>& records) {
+  const std::string key(config::kMinIsrKey);
   const auto set = [&](const std::string& broker, std::optional<std::string> value) {
     wire::ConfigRecord config;
     config.resource_type = static_cast<std::int8_t>(metadata::ResourceType::kBroker);
@@ -89,13 +96,38 @@ void unify_min_isr(const View& view, std::vector<metadata::Record>& records) {
     records.push_back(view.record(std::move(config)));
   };
   if (!view.image().configs(metadata::ResourceType::kBroker, "").contains(key)) {
-    set("", std::string(view.settings.layers.get(key).value_or("1")));
+    set("", std::string(view.settings.layers.get(key).value_or(std::to_string(otherwise))));
   }
   for (const auto& [resource, values] : view.image().configs()) {
     const bool one_broker =
         resource.type == metadata::ResourceType::kBroker && !resource.name.empty();
     if (one_broker && values->contains(key)) set(resource.name, std::nullopt);
   }
+}
+
+std::int32_t min_isr_for_all(const View& view) {
+  const bool has_copies = metadata::brokers_with_room(view.image()) >= config::kSafeReplicas;
+  return has_copies && metadata::has_min_isr_by_replicas(view.image()) ? config::kSafeMinIsr : 1;
+}
+
+void agree_on_min_isr(const View& view, const metadata::Features* joining_broker,
+                      std::vector<metadata::Record>& records) {
+  const metadata::Image& image = view.image();
+  if (!metadata::has_min_isr_by_replicas(image)) return;
+  bool kafka = metadata::has_kafka_node(image);
+  bool needs_value = kafka || view.settings.layers.is_set(config::kMinIsrKey);
+  std::int32_t in_files = 0;
+  const auto look_at = [&](const metadata::Features& features) {
+    const std::optional<std::int32_t> announced = announced_min_isr(features);
+    kafka |= metadata::runs_kafka(features);
+    needs_value |= announced != 0;
+    in_files = std::max(in_files, announced.value_or(0));
+  };
+  for (const auto& [id, broker] : image.brokers()) look_at(broker.features);
+  if (joining_broker != nullptr) look_at(*joining_broker);
+  if (!needs_value) return;
+  const std::int32_t unnamed = kafka ? 1 : min_isr_for_all(view);
+  unify_min_isr(view, in_files > 0 ? in_files : unnamed, records);
 }
 
 void follow_minimums(const View& view, std::vector<metadata::Record>& records) {

@@ -5,6 +5,7 @@
 #include "controller/internal/decisions.h"
 #include "controller/internal/own_state.h"
 #include "controller/internal/rack_checks.h"
+#include "metadata/default_copies.h"
 #include "metadata/moldau_version.h"
 #include "metadata/node_kind.h"
 #include "wire/known_phrases.h"
@@ -162,7 +163,11 @@ ApiError update_one(const View& view, const Update& update,
                                        *type == UpgradeType::kUnsafeDowngrade, records);
     if (error.failed() || level == now) return error;
   }
-  if (update.feature == metadata::kElrFeature && level > 0) unify_min_isr(view, records);
+  // Without eligible leader replicas an unset minimum is 1, so their end must not lower it.
+  if (update.feature == metadata::kElrFeature &&
+      (level > 0 ? now == 0 : metadata::has_min_isr_by_replicas(view.image()))) {
+    unify_min_isr(view, min_isr_for_all(view), records);
+  }
   wire::FeatureLevelRecord record;
   record.name = update.feature;
   record.feature_level = level;

@@ -84,7 +84,7 @@ std::expected<std::vector<Assignment>, ApiError> more_partitions(
   const config::Residency rule = residency_of(view, *topic);
   if (!wanted.assignments) {
     return place(view, additional, static_cast<std::int32_t>(replication_factor), context.chance,
-                 view.image().configs(metadata::ResourceType::kTopic, wanted.name.view()));
+                 view.image().configs(metadata::ResourceType::kTopic, wanted.name.view()), false);
   }
   std::vector<Assignment> assignments;
   std::int32_t index = now;
@@ -115,7 +115,8 @@ wire::CreatePartitionsResponse::CreatePartitionsTopicResult result_of(const base
 metadata::Replicas first_eligible(const View& view, const Assignment& assignment,
                                   const metadata::Minimum& minimum) {
   const metadata::RackOf racks = metadata::racks_in(view.image());
-  if (metadata::can_commit(metadata::spread_of(assignment.isr, racks), minimum)) return {};
+  const metadata::Minimum needed = minimum.capped_at(assignment.replicas.size());
+  if (metadata::can_commit(metadata::spread_of(assignment.isr, racks), needed)) return {};
   std::vector<BrokerId> eligible = assignment.replicas;
   for (const BrokerId broker : assignment.isr) std::erase(eligible, broker);
   std::ranges::sort(eligible);
@@ -164,14 +165,20 @@ ApiError check_partition_count(const View& view, std::size_t more) {
 std::expected<std::vector<Assignment>, ApiError> place(const View& view, std::int32_t partitions,
                                                        std::int32_t replication_factor,
                                                        base::Rng& chance,
-                                                       const config::Values& settings) {
+                                                       const config::Values& settings,
+                                                       bool on_stopping) {
   const config::Residency rule = config::Residency::of_topic(settings);
   std::vector<UsableBroker> brokers;
+  std::vector<UsableBroker> stopping;
   for (const auto& [id, broker] : view.image().brokers()) {
     const bool leaving = broker.in_controlled_shutdown && !broker.fenced;
-    if (leaving || !broker.has_uncordoned_dirs()) continue;
+    if (!broker.has_uncordoned_dirs()) continue;
     if (!rule.allows(config::region_of_rack(broker.rack))) continue;
-    brokers.push_back({.id = id, .rack = broker.rack, .fenced = broker.fenced});
+    (leaving ? stopping : brokers)
+        .push_back({.id = id, .rack = broker.rack, .fenced = broker.fenced || leaving});
+  }
+  if (on_stopping && std::cmp_less(brokers.size(), replication_factor)) {
+    brokers.insert(brokers.end(), stopping.begin(), stopping.end());
   }
   if (rule.restricts() && std::cmp_less(brokers.size(), replication_factor)) {
     return refuse(ErrorCode::kInvalidReplicationFactor,

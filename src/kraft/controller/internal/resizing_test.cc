@@ -8,6 +8,14 @@ namespace {
 
 class Resizing : public ReplicatedTest {
  protected:
+  // The brokers' files have default.replication.factor=1.
+  void SetUp() override {
+    ReplicatedTest::SetUp();
+    auto request = registration(5, incarnations_);
+    request.features.push_back(
+        {.name = "moldau.default.replication.factor", .max_supported_version = 1});
+    ASSERT_EQ(serve(request).error_code, ErrorCode::kNone);
+  }
   ErrorCode set_floor(const std::string& value) {
     return set_config(std::string(config::kReplicationFloorKey), value,
                       metadata::ResourceType::kBroker, "");

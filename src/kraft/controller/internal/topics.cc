@@ -15,6 +15,7 @@
 #include "controller/internal/rack_checks.h"
 #include "controller/internal/topic_rules.h"
 #include "controller/topic_name.h"
+#include "metadata/default_copies.h"
 #include "metadata/reserved_topics.h"
 #include "security/fork_ticket.h"
 #include "wire/fork_source.h"
@@ -146,12 +147,17 @@ std::int32_t replicas_of_new_topic(const View& view, const Context& context,
   const bool internal = metadata::is_clusters_own(topic.name.view());
   const bool given = topic.replication_factor != -1;
   if (given && !internal && !context.by_link) return topic.replication_factor;
-  std::int32_t brokers = 0;
-  for (const auto& [id, broker] : view.image().brokers()) {
-    if (broker.has_uncordoned_dirs() && rule.allows(config::region_of_rack(broker.rack))) ++brokers;
+  std::int32_t replicas = topic.replication_factor;
+  if (!given || (!internal && !is_restored(context, topic))) {
+    const auto chosen = default_replicas(view.settings, view.image());
+    if (!chosen) {
+      replicas = std::max(replicas, metadata::replicas_as_far_as_brokers(view.image(), rule));
+    } else if (!given) {
+      replicas = *chosen;
+    }
   }
-  return std::max(given ? topic.replication_factor : default_replicas(view.settings, view.image()),
-                  std::min(config::replication_floor(layers), brokers));
+  return std::max(replicas, std::min(config::replication_floor(layers),
+                                     metadata::brokers_with_room(view.image(), rule)));
 }
 
 // The broker has sent the minimum that suits the replicas that it asked for.
@@ -185,7 +191,10 @@ std::expected<std::vector<Assignment>, ApiError> assignments_of(const View& view
                                       : topic.num_partitions;
   const std::int32_t replication_factor =
       replicas_of_new_topic(view, context, layers, topic, config::Residency::of_topic(settings));
-  auto placed = place(view, partitions, replication_factor, context.chance, settings);
+  // A restart must neither refuse a topic whose creator named no number, nor cost it a replica.
+  const bool on_stopping = topic.replication_factor == -1 || context.by_link ||
+                           metadata::find_reserved(view.image(), topic.name.view()) != nullptr;
+  auto placed = place(view, partitions, replication_factor, context.chance, settings, on_stopping);
   if (placed) return placed;
   return refuse(placed.error().code, "Unable to replicate the partition " +
                                          std::to_string(replication_factor) +
@@ -198,8 +207,14 @@ std::int64_t requested_partitions(const View& view, const Creatable& topic) {
                                     : std::max(topic.num_partitions, 0);
 }
 
-Result success(const config::Layers& layers, const Creatable& topic, const base::TopicId& id,
-               const Plan& plan, bool with_settings) {
+metadata::Minimum minimum_of_plan(const View& view, const config::Layers& layers,
+                                  const Plan& plan) {
+  return metadata::minimum_with(view.image(), plan.configs,
+                                config::resolve_topic(layers, plan.configs));
+}
+
+Result success(const View& view, const config::Layers& layers, const Creatable& topic,
+               const base::TopicId& id, const Plan& plan, bool with_settings) {
   Result result;
   result.name = topic.name;
   result.topic_id = id;
@@ -211,7 +226,11 @@ Result success(const config::Layers& layers, const Creatable& topic, const base:
     result.topic_config_error_code = ErrorCode::kPolicyViolation;
     return result;
   }
-  for (auto& entry : config::describe_topic(layers, plan.configs)) {
+  auto entries = config::describe_topic(layers, plan.configs);
+  const metadata::Minimum minimum = minimum_of_plan(view, layers, plan);
+  config::show_default(entries, config::kMinIsrKey,
+                       minimum.capped_at(plan.assignments.front().replicas.size()).replicas);
+  for (auto& entry : entries) {
     wire::CreateTopicsResponse::CreatableTopicConfigs config;
     config.name = std::move(entry.name);
     config.value = std::move(entry.value);
@@ -221,12 +240,6 @@ Result success(const config::Layers& layers, const Creatable& topic, const base:
     result.configs->push_back(std::move(config));
   }
   return result;
-}
-
-metadata::Minimum minimum_of_plan(const View& view, const config::Layers& layers,
-                                  const Plan& plan) {
-  return metadata::minimum_with(view.image(), plan.configs,
-                                config::resolve_topic(layers, plan.configs).min_insync_replicas);
 }
 
 // TopicRecord, its configs, its partitions: in this order, so that a reader of a cut log is
@@ -399,7 +412,7 @@ Decision<wire::CreateTopicsResponse> create_topics(const View& view, const Conte
     }
     partitions += plan->assignments.size();
     const bool with_settings = ++created <= view.response_bytes_max() / kListedSettingsBytes;
-    decision.response.topics.push_back(success(layers, *topic, id, *plan, with_settings));
+    decision.response.topics.push_back(success(view, layers, *topic, id, *plan, with_settings));
   }
   for (const auto& name : sorted.twice) {
     decision.response.topics.push_back(

@@ -47,7 +47,7 @@ config::Value View::topic_value(const metadata::Topic& topic, std::string_view k
     if (at == layer->end()) continue;
     if (auto value = config::parse_value(*known, at->second)) return *value;
   }
-  return config::parse_value(*known, known->default_text()).value_or(config::Value());
+  return {};
 }
 
 const View::LeaderRules& View::leader_rules(const metadata::Topic& topic) const {
@@ -56,7 +56,8 @@ const View::LeaderRules& View::leader_rules(const metadata::Topic& topic) const 
   const config::Value unclean = topic_value(topic, "unclean.leader.election.enable");
   const auto* number = std::get_if<std::int64_t>(&min_isr);
   const auto* flag = std::get_if<bool>(&unclean);
-  const std::int32_t replicas = number == nullptr ? 1 : static_cast<std::int32_t>(*number);
+  const auto replicas =
+      number == nullptr ? std::nullopt : std::optional(static_cast<std::int32_t>(*number));
   return last_rules_.emplace(
       LeaderRules{.topic = topic.id,
                   .minimum = metadata::minimum_of(image(), topic.name.view(), replicas),

@@ -101,7 +101,7 @@ class View {
     bool unclean_election = false;
   };
   [[nodiscard]] const LeaderRules& leader_rules(const metadata::Topic& topic) const;
-  // The topic's override, else the broker's value of the same name.
+  // The topic's override, else the broker's value of the same name; null if neither is set.
   [[nodiscard]] config::Value topic_value(const metadata::Topic& topic, std::string_view key) const;
 
   std::optional<CallersRoom> room_;

@@ -4,7 +4,6 @@
 
 #include "base/text.h"
 #include "config/internal/variable_reader.h"
-#include "config/replication_floor.h"
 
 namespace moldau::config::internal {
 namespace {
@@ -106,16 +105,6 @@ void leave_lone_settings(VariableReader& reader) {
           join_list(advertised) +
           ": set it if other containers, brokers too, have to reach the node");
     }
-  }
-  constexpr std::string_view kFactor = "offsets.topic.replication.factor";
-  if (reader.is_from_variable(kFactor) || reader.setting(kFactor) != "1") return;
-  // Only combined nodes tell by their voters how many brokers to expect, and even those may be
-  // controllers only. So no node waits for further brokers without end.
-  std::size_t replicas = kSafeReplicas;
-  if (combined) replicas = std::clamp(quorum.size(), 1UZ, replicas);
-  reader.properties().set(kFactor, std::to_string(replicas));
-  if (!reader.properties().contains(kInternalTopicsWaitKey)) {
-    reader.properties().set(kInternalTopicsWaitKey, combined ? "30000" : "3000");
   }
 }
 

@@ -19,7 +19,9 @@ constexpr Key kLogRows[] = {
     {"num.partitions", Type::kInt, "1", at_least(1), Importance::kMedium, Update::kReadOnly,
      kHonoured, "Partitions of a topic that is created without a number."},
     {"default.replication.factor", Type::kInt, "1", any(), Importance::kMedium, Update::kReadOnly,
-     kHonoured, "Replicas of a topic that is created without a number."},
+     kHonoured,
+     "Replicas of a topic that is created without a number. When unset, 3 as far as there are "
+     "brokers, or 1 in a cluster with nodes of Apache Kafka."},
     {"moldau.replication.floor", Type::kShort, "1", at_least(1), Importance::kMedium,
      Update::kClusterWide, kHonoured,
      "Fewest replicas of a new topic that is internal, made by a link or created without a number, "
@@ -27,7 +29,8 @@ constexpr Key kLogRows[] = {
     {"moldau.internal.topics.wait.ms", Type::kInt, "-1", at_least(-1), Importance::kLow,
      Update::kReadOnly, kHonoured,
      "How long a new internal topic waits for as many brokers as offsets.topic.replication.factor "
-     "asks for. Then it gets one replica on each broker that there is. -1 waits without end."},
+     "asks for. Then it gets one replica on each broker that there is. With -1, a factor that is "
+     "set waits without end."},
     {"moldau.partitions.max", Type::kInt, "2000000", at_least(1), Importance::kMedium,
      Update::kReadOnly, kHonoured,
      "Most partitions of the cluster, and so most topics; the controller refuses to create more."},
@@ -89,7 +92,9 @@ constexpr Key kLogRows[] = {
      Update::kClusterWide, kOwnThreads,
      "How many logs of a data directory are recovered at a time."},
     {"min.insync.replicas", Type::kInt, "1", at_least(1), Importance::kHigh, Update::kClusterWide,
-     kHonoured, "How many replicas must have a record before acks=all is answered."},
+     kHonoured,
+     "How many replicas must have a record before acks=all is answered. While the cluster stores "
+     "no value, 2 for a partition with three or more replicas, else 1."},
     {"moldau.min.insync.racks", Type::kInt, "1", at_least(1), Importance::kMedium,
      Update::kClusterWide, kHonoured,
      "In how many racks a record must be before it is committed; 1 is no rule. Set "

@@ -48,7 +48,9 @@ constexpr Key kTopicRows[] = {
      Update::kClusterWide, kHonoured,
      "Whether a replica that is not in sync may lead when nobody else can; it loses data."},
     {"min.insync.replicas", Type::kInt, "1", at_least(1), Importance::kMedium, Update::kClusterWide,
-     kHonoured, "How many replicas must have a record before acks=all is answered."},
+     kHonoured,
+     "How many replicas must have a record before acks=all is answered. When nothing sets it, 2 "
+     "with three or more replicas, else 1."},
     {"compression.type", Type::kString, "producer",
      one_of("uncompressed,zstd,lz4,snappy,gzip,producer"), Importance::kMedium,
      Update::kClusterWide, kHonoured,
