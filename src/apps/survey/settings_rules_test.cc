@@ -75,7 +75,7 @@ constexpr Case kCases[] = {
      Gravity::kWarning},
     {"replica.socket.receive.buffer.bytes=65536", "small-socket-buffer", Gravity::kNote},
     {"log.cleaner.enable=false", "no-cleaner", Gravity::kDanger},
-    {"alter.config.policy.class.name=com.example.Policy", "guard-not-enforced", Gravity::kDanger},
+    {"alter.config.policy.class.name=com.example.Policy", "invalid", Gravity::kDanger},
     {"broker.session.timeout.ms=1000", "hasty-sessions", Gravity::kWarning},
     {"auto.create.topics.enable=true", "auto-create", Gravity::kNote},
     {"compression.type=gzip", "recompression", Gravity::kNote},
