@@ -60,6 +60,20 @@ class DifferentDamage : public ::testing::Test {
     EXPECT_GE(next, kBatches);
     return lost;
   }
+  // A consumer of broker 1 gets the records before `gap`, and does not pass it.
+  void expect_wait_at(std::int64_t gap) {
+    ASSERT_TRUE(cluster_.eventually([&] {
+      cluster_.world.run_for(100ms);
+      return part_of(cluster_.fetch(1, "t", gap), 0).error_code ==
+             wire::ErrorCode::kReplicaNotAvailable;
+    }));
+    cluster_.world.run_for(60s);
+    const auto records = part_of(cluster_.fetch(1, "t", 0), 0).records;
+    EXPECT_EQ(records.value_or(base::ByteChain()).size(),
+              static_cast<std::size_t>(gap) * (whole_.size() / kBatches));
+    EXPECT_EQ(part_of(cluster_.fetch(1, "t", gap), 0).error_code,
+              wire::ErrorCode::kReplicaNotAvailable);
+  }
   // Reading a replica is also what finds its damage.
   void expect_all_whole() {
     EXPECT_TRUE(cluster_.eventually([&] {
@@ -139,10 +153,12 @@ TEST_F(DifferentDamage, AReplicaThatReturnsFillsTheHolesOfThoseThatWentOn) {
   cluster_.stop(2);
   spoil(1, {8});
   spoil(2, {2});
-  EXPECT_EQ(skipped(), Offsets{8});
+  expect_wait_at(8);
   cluster_.crash(1, sim::CrashKind::kPower);
   start(1);
+  expect_wait_at(8);
   start(2);
+  EXPECT_EQ(skipped(), Offsets());
   expect_all_whole();
 }
 
@@ -157,8 +173,9 @@ TEST_F(DifferentDamage, AFollowerThatCopiedAPlaceholderGetsTheRecordToo) {
     return cluster_.world.marks().contains("last replica leads with a loss") &&
            cluster_.isr(1, "t").size() == 2;
   }));
-  EXPECT_EQ(skipped(), Offsets{8});
+  expect_wait_at(8);
   start(3);
+  EXPECT_EQ(skipped(), Offsets());
   expect_all_whole();
 }
 

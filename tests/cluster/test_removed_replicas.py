@@ -1,5 +1,6 @@
 """A replica is removed while the one that stays has lost a record."""
 
+from tests.lib.gaps import wait_at_gap
 from tests.lib.harness import Cluster, expect, guards
 
 ROLES = ["controller", "broker", "broker"]
@@ -16,11 +17,14 @@ def begin(cluster):
     return leader, cluster[3 if leader.id == 2 else 2]
 
 
-def lose_record(cluster, *nodes):
+def damage(*nodes):
     for node in nodes:
         with (node.data / f"a-0/{0:020}.log").open("r+b") as segment:
             segment.seek(500)
             segment.write(b"damage")
+
+
+def wait_for_skip(cluster):
     cluster.wait("consumers skip the record", lambda: cluster.run(
         "consume", "a", "--from", "beginning", "--exit").stdout == "a\nc\n")
 
@@ -41,8 +45,10 @@ def test_the_only_intact_copy_has_not_heard_of_the_damage(folder):
         leader, follower = begin(cluster)
         follower.pause()
         cluster.wait_until_out_of_isr(follower, "a")
-        lose_record(cluster, leader)
+        damage(leader)
+        wait_at_gap(cluster, leader, "a", ["a"])
         cluster.run("topic", "alter", "a", "--replication-factor", 1)
+        wait_for_skip(cluster)
         follower.resume()
         expect(LOST.encode() in kept_by(cluster, follower), "the last copy of a record is gone")
 
@@ -51,7 +57,8 @@ def test_the_only_intact_copy_has_not_heard_of_the_damage(folder):
 def test_leader_and_follower_tell_each_other_of_their_holes(folder):
     with Cluster(folder, ROLES, SETTINGS) as cluster:
         replicas = begin(cluster)
-        lose_record(cluster, *replicas)
+        damage(*replicas)
+        wait_for_skip(cluster)
         cluster.wait_for_full_isr("a")
         cluster.run("produce", "a", text="the last record\n")
         cluster.run("topic", "alter", "a", "--replication-factor", 1)

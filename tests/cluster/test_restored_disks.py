@@ -1,10 +1,9 @@
 """A broker returns on a wiped disk, or on a snapshot that was taken while it ran."""
 
-import contextlib
 import shutil
-import subprocess
 
 from tests.cluster.test_eligibility import restore, wipe
+from tests.lib.gaps import read_for_a_moment, wait_at_gap
 from tests.lib.harness import WAIT_SECONDS_MAX, Cluster, expect, guards
 
 ROLES = ["controller", "broker", "broker"]
@@ -226,16 +225,15 @@ def test_a_damaged_log_counts_up_to_its_damage_in_an_election(folder):
 
         def ends():
             # A replica finds its damage when it is read. Without a leader the reader waits.
-            with contextlib.suppress(subprocess.TimeoutExpired):
-                subprocess.run([cluster.binary, "consume", "a", "--from", "beginning", "--exit",
-                                "-b", cluster.bootstrap],
-                               capture_output=True, timeout=2, check=False)
+            read_for_a_moment(cluster, "a")
             plan = cluster.query("cluster", "elect", "--without", gone.id)["partitions"]
             return {log["broker"]: log["end_offset"] for each in plan for log in each["logs"]}
 
         cluster.wait("the log counts up to its damage", lambda: ends() == {damaged.id: 2})
         cluster.run("cluster", "elect", "--without", gone.id, "--execute")
         cluster.wait("the damaged replica leads", lambda: cluster.leader("a") is damaged)
+        wait_at_gap(cluster, damaged, "a", ["first", "second"])
+        cluster.run("topic", "alter", "a", "--replication-factor", 1)
         read = cluster.run("consume", "a", "--from", "beginning", "--exit").stdout
         expect(read == "first\nsecond\nfourth\n", f"the topic holds {read!r}")
 

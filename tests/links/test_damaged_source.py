@@ -1,5 +1,6 @@
 """The source's leader has lost a record, and the replica that has it is down."""
 
+from tests.lib.gaps import wait_at_gap
 from tests.lib.harness import expect, guards
 from tests.lib.regions import Region
 
@@ -17,7 +18,7 @@ def test_a_mirror_waits_for_a_record_that_comes_back(folder):
         segment = last.data / f"orders-0/{0:020}.log"
         segment.write_bytes(segment.read_bytes().replace(b"second", b"damage"))
         eu.start(last)
-        eu.wait("the leader goes on", lambda: eu.values("orders") == ["first", "third"])
+        wait_at_gap(eu, last, "orders", ["first"])
         us.link_from(eu, "orders")
         us.wait("the mirror waits, or passes the record", lambda: (
             "REPLICA_NOT_AVAILABLE" in str(us.link("eu")) or "third" in us.values("orders")))

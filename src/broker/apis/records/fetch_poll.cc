@@ -24,7 +24,8 @@ std::size_t most_asked(const base::ReusedVector<FetchItem>& items) {
   return most;
 }
 
-// A link never reads an offset again, so it waits for lost records that another replica may have.
+// A reader never comes back to an offset, so it waits for lost records that another replica may
+// have.
 void end_before_wanted(const Partition* partition, ReadOutcome& outcome) {
   const storage::Log* log = partition == nullptr ? nullptr : partition->log();
   if (log == nullptr || log->wanted().empty()) return;
@@ -121,7 +122,7 @@ class LoopReads {
         outcome = co_await read_withheld(item.id, terms, outcome->withheld_bytes);
         partition = shard_.partitions().find(item.id);
       }
-      if (consumer_.for_link) end_before_wanted(partition, *outcome);
+      if (!consumer_.debugging) end_before_wanted(partition, *outcome);
       if (hides_empty_batches(partition, item, *outcome)) [[unlikely]] {
         co_await read_past_empty(item.id, terms, &*outcome);
       }
