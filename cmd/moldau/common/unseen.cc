@@ -8,6 +8,7 @@
 #include "client/admin.h"
 #include "client/find_coordinator.h"
 #include "client/txn_admin.h"
+#include "cmd/moldau/common/kafka_acls.h"
 #include "survey/cluster_facts.h"
 #include "survey/finding.h"
 #include "wire/describe_share_group_offsets_request.h"
@@ -30,6 +31,22 @@ std::unexpected<client::ClientError> hidden_by_acls(wire::ErrorCode code, const 
                                                     const std::string& resource) {
   return client::fail(code, "this command leaves out " + what + ", because ACLs hide " + resource +
                                 "s from you; run it as a user who may describe every " + resource);
+}
+
+// `or_else` is a further way out for the user.
+rt::Task<ClientResult<void>> check_acls_of_kafka(client::Cluster* cluster,
+                                                 metadata::AclResource type, std::string what,
+                                                 std::string or_else = "") {
+  if (!CO_TRY(co_await kafka_may_hide(cluster, type))) co_return {};
+  using enum wire::ErrorCode;
+  const auto [code, resource] =
+      type == metadata::AclResource::kTopic ? std::pair(kTopicAuthorizationFailed, "topic")
+      : type == metadata::AclResource::kGroup
+          ? std::pair(kGroupAuthorizationFailed, "group")
+          : std::pair(kTransactionalIdAuthorizationFailed, "transactional id");
+  co_return client::fail(code, "this command may leave out " + what + ", because ACLs hide " +
+                                   resource + "s from you, and Apache Kafka does not say which; " +
+                                   "run it as a user who may describe every " + resource + or_else);
 }
 
 std::unexpected<client::ClientError> completeness_unknown(wire::ErrorCode code) {
@@ -60,6 +77,11 @@ rt::Task<ClientResult<bool>> coordinator_leaves_out(client::Cluster* cluster, ba
   for (const auto& coordinator : found.coordinators) {
     if (coordinator.error_code != wire::ErrorCode::kNone)
       co_return completeness_unknown(coordinator.error_code);
+    if (co_await runs_kafka(cluster, coordinator.node_id)) {
+      CO_TRY(co_await check_acls_of_kafka(cluster, metadata::AclResource::kTopic,
+                                          "offsets of group " + group.value(),
+                                          ", or give `group reset` the topics with --topic"));
+    }
     const auto response =
         CO_TRY(co_await cluster->call_broker<Response>(coordinator.node_id, request));
     for (const auto& said : response.groups) {
@@ -82,9 +104,15 @@ rt::Task<ClientResult<void>> check_hidden_work(client::Cluster* cluster, HiddenW
     if (topic.internal && !work.in_internal_topics) continue;
     count += static_cast<std::size_t>(std::ranges::count_if(topic.partitions, work.is_needed));
   }
-  if (count == 0) co_return {};
-  co_return hidden_by_acls(wire::ErrorCode::kTopicAuthorizationFailed,
-                           base::counted(count, "partition ", "partitions ") + work.state, "topic");
+  if (count > 0) {
+    co_return hidden_by_acls(wire::ErrorCode::kTopicAuthorizationFailed,
+                             base::counted(count, "partition ", "partitions ") + work.state,
+                             "topic");
+  }
+  // Only a broker of Moldau lists hidden topics, and then it lists all.
+  if (!facts.topics.empty() || !co_await has_broker_of_kafka(cluster)) co_return {};
+  co_return co_await check_acls_of_kafka(cluster, metadata::AclResource::kTopic,
+                                         "partitions " + work.state);
 }
 
 rt::Task<ClientResult<void>> check_hidden_offsets(client::Cluster* cluster, base::GroupId group,
@@ -124,8 +152,10 @@ rt::Task<ClientResult<void>> check_all_groups_listed(client::Cluster* cluster) {
   CO_TRY(co_await check_coordinators(cluster, Coordinated::kGroups));
   const auto hides =
       co_await any_broker_leaves_out<wire::ListGroupsResponse>(cluster, wire::ListGroupsRequest());
-  if (!CO_TRY(hides)) co_return {};
-  co_return hidden_by_acls(wire::ErrorCode::kGroupAuthorizationFailed, "some groups", "group");
+  if (CO_TRY(hides))
+    co_return hidden_by_acls(wire::ErrorCode::kGroupAuthorizationFailed, "some groups", "group");
+  if (!co_await has_broker_of_kafka(cluster)) co_return {};
+  co_return co_await check_acls_of_kafka(cluster, metadata::AclResource::kGroup, "some groups");
 }
 
 rt::Task<ClientResult<void>> check_all_owners_listed(client::Cluster* cluster,
@@ -136,9 +166,13 @@ rt::Task<ClientResult<void>> check_all_owners_listed(client::Cluster* cluster,
   request.state_filters = client::TxnFilter::open().states;
   const auto hides =
       co_await any_broker_leaves_out<wire::ListTransactionsResponse>(cluster, std::move(request));
-  if (!CO_TRY(hides)) co_return {};
-  co_return hidden_by_acls(wire::ErrorCode::kTransactionalIdAuthorizationFailed,
-                           "the owner of a transaction", "transactional id");
+  if (CO_TRY(hides)) {
+    co_return hidden_by_acls(wire::ErrorCode::kTransactionalIdAuthorizationFailed,
+                             "the owner of a transaction", "transactional id");
+  }
+  if (!co_await has_broker_of_kafka(cluster)) co_return {};
+  co_return co_await check_acls_of_kafka(cluster, metadata::AclResource::kTransactionalId,
+                                         "the owner of a transaction");
 }
 
 }  // namespace moldau::cmd

@@ -1,6 +1,6 @@
 // Finds out whether ACLs, or a partition without a leader, keep something out of the lists that a
 // command goes by. Each check fails with a sentence for the user. Apache Kafka does not tell what
-// its ACLs hide, so those checks pass there.
+// its ACLs hide, so there the checks fail if they may hide something (kafka_acls.h).
 #pragma once
 
 #include <cstdint>
