@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/cluster.h"
+#include "metadata/reserved_topics.h"
 #include "rt/scope.h"
 #include "rt/sleep.h"
 #include "sim/scenario/modes.h"
@@ -149,7 +150,9 @@ bool place_by_hand(ClusterWorld& world, const base::TopicName& topic,
                    const std::function<bool()>& script) {
   const std::string key = "moldau.balance.exclude.topics";
   Trial& trial = world.trial();
-  if (!modes_of(trial.world().options().seed).balances) return script();
+  // An internal topic grows also without balancing.
+  const bool grows = metadata::reserved_row(topic.view()) != nullptr;
+  if (!grows && !modes_of(trial.world().options().seed).balances) return script();
   return set_cluster_config(world, key, topic.value()) && trial.run_for(kBalanceInterval) &&
          trial.wait_until_serving() && script() && set_cluster_config(world, key, std::nullopt);
 }

@@ -137,6 +137,33 @@ TEST_F(Balancing, ADeadBrokerIsNamedAndItsReplicaRebuilt) {
   EXPECT_EQ(cluster.bytes(3, "t"), cluster.bytes(1, "t"));
 }
 
+TEST_F(Balancing, ByDefaultADeadReplicaIsRebuiltAndNothingElseMoves) {
+  cluster.create("t", {1, 2});
+  cluster.create("u", {3}, {}, 30);
+  fill("t", 3);
+  set("moldau.balance.down.ms", "60000");
+  cluster.stop(2);
+  cluster.world.run_for(30s);
+  cluster.restart(2);
+  EXPECT_EQ(state_after(90s), "off");
+  EXPECT_FALSE(cluster.log.contains("decided to"));
+  cluster.crash(2);
+  ASSERT_TRUE(ends_on({1, 3}, 120s));
+  EXPECT_EQ(cluster.bytes(3, "t"), cluster.bytes(1, "t"));
+  EXPECT_EQ(state_after(10s), "off");
+  EXPECT_EQ(status(), wire::BalanceStatus());
+  EXPECT_EQ(cluster.world.marks().at("balancing began a move"), 1U);
+}
+
+TEST_F(Balancing, AnInternalTopicGrowsWithItsMinimum) {
+  const std::string topic = "__transaction_state";
+  cluster.create(topic, {1}, {{"min.insync.replicas", "1"}, {"cleanup.policy", "compact"}});
+  set("moldau.balance.exclude.topics", "");
+  ASSERT_TRUE(cluster.eventually([&] { return cluster.isr(1, topic).size() == 3; }));
+  const ImagePtr image = cluster.broker(1).image();
+  EXPECT_EQ(image->configs(metadata::ResourceType::kTopic, topic).at("min.insync.replicas"), "2");
+}
+
 TEST_F(Balancing, TheRateHoldsAndProducersCannotOutrunIt) {
   begin_slow_move();
   EXPECT_EQ(state_after(10s), "moving");

@@ -7,6 +7,7 @@
 #include "client/provider_fetch.h"
 #include "controller/bootstrap.h"
 #include "controller/broker_defaults.h"
+#include "controller/internal_growth.h"
 #include "metadata/controller_racks.h"
 #include "metadata/expiry_feature.h"
 #include "metadata/kafka_tier.h"
@@ -413,6 +414,7 @@ wire::BrokerRegistrationRequest Broker::registration() const {
     registry.max_supported_version = 1;
   }
   controller::announce_topic_defaults(config_, request);
+  controller::announce_internal_topics(config_, request);
   request.rack = config_.rack;
   for (const std::string& path : config_.log.dirs) {
     const storage::DataDirectory* directory = storage_->working_directory(path);
@@ -538,6 +540,7 @@ rt::Task<StartResult<void>> Broker::start_broker() {
   follower_monitor_ = std::make_unique<FollowerMonitor>(
       std::move(managers), [this] { return lifecycle_->session().timeout(); });
   if (listeners_.has_routed()) co_await on_gateways(&warm_gateway);
+  serving_since_ = loop0().now();
   serving_.store(true, std::memory_order_release);
   follow_listeners();
   activity_->start();

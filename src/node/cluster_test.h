@@ -207,6 +207,7 @@ class TestCluster {
                        {"default.replication.factor", "1"},
                        {"min.insync.replicas", "2"},
                        {"auto.leader.rebalance.enable", "false"},
+                       {"moldau.balance.exclude.topics", "_*"},  // Tests place them by hand.
                        {"moldau.http.listener", ""},
                        {"moldau.journal.bytes", "1048576"}};
     for (const Settings* settings : {&own, &settings_}) {

@@ -104,8 +104,9 @@ def test_a_drained_broker_is_cordoned_until_it_is_removed(folder):
                        for each in cluster.query("config", "describe", "broker", 3))
 
         written = fill(cluster, "orders", "--replication-factor", 2)
-        cluster.run("cluster", "drain", 3, "--execute")
-        expect(not is_used() and not is_cordoned(), "a drain without balancing")
+        said = cluster.run("cluster", "drain", 3, "--execute").stdout
+        expect(not is_used() and is_cordoned(), "a drain without balancing")
+        cluster.run(*said.split("To undo that: moldau ")[1].splitlines()[0].split())
         cluster.set_on_all_brokers("broker", "all", "moldau.balance.enable", "true")
         cluster.wait("balancing fills broker 3", is_used)
         cluster.run("cluster", "drain", 3)
@@ -131,7 +132,6 @@ def test_only_a_cordon_needs_a_right_on_settings(folder):
         cluster.run("acl", "allow", "ops", "alter", "cluster", "topic:*")
         cluster.create_topic("orders", 4)
         drain = "ops", "cluster", "drain", 4, "--execute"
-        cluster.run_as(*drain)
         expect("assumes" not in cluster.run_as("ops", "cluster", "rebalance").stderr, "a warning")
 
         cluster.run("config", "set", "broker", "all", "moldau.balance.enable=true",

@@ -186,6 +186,7 @@ def replication_factor_drain_rebalance(cluster):
            "three replicas on two brokers")
     expect(b"no broker 9" in cluster.run("cluster", "drain", "9", status=1).stderr, "broker 9")
     topics = [one["topic"] for one in cluster.document("topic", "list", "--internal")]
+    cluster.run("config", "set", "broker", "3", "cordoned.log.dirs=*")
     cluster.run("topic", "alter", *topics, "--replication-factor", "2", "--throttle", "100MB")
     expect(cluster.throttles() == 0, "the throttle is still there")
     expect(all(len(one["isr"]) == 2 for one in cluster.partitions("moved")), "not in sync")
@@ -195,6 +196,8 @@ def replication_factor_drain_rebalance(cluster):
     held = [broker["replicas"] for broker in cluster.document("cluster")["brokers"]]
     expect(held[2] == 0, f"replicas by broker: {held}")
 
+    cluster.run("config", "set", "broker", "all", "moldau.balance.exclude.topics=_*")
+    cluster.run("config", "unset", "broker", "3", "cordoned.log.dirs")
     cluster.run("cluster", "rebalance", "--execute")
     held = [broker["replicas"] for broker in cluster.document("cluster")["brokers"]]
     expect(max(held) - min(held) <= 1, f"replicas by broker: {held}")
@@ -203,6 +206,7 @@ def replication_factor_drain_rebalance(cluster):
     expect(cluster.document("cluster", "rebalance")["moves"] == [], "a second plan")
     expect(cluster.read("moved") == lines, "records were lost")
     cluster.run("topic", "alter", *topics, "-r", "3")
+    cluster.run("config", "unset", "broker", "all", "moldau.balance.exclude.topics")
 
 
 def a_slow_move_is_interrupted_and_cancelled(cluster):

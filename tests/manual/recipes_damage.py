@@ -51,6 +51,7 @@ def create_orders_on_1_and_2(host, options=""):
     host.run(f"moldau topic create orders --partitions 1 --replication-factor 2 {options}")
     host.run("moldau cluster drain 3 --execute")
     eventually(lambda: sorted(replicas(host, "orders")[0]), [1, 2])
+    host.run("moldau config unset broker 3 cordoned.log.dirs")
 
 
 def recipe_read_dropped_records(site):

@@ -17,6 +17,7 @@ def drain(site, topic):
     before = site.leader(topic)
     site.run("cluster", "drain", before.id, "--execute")
     site.wait("it has moved", lambda: site.leader(topic) is not before)
+    site.run("config", "unset", "broker", before.id, "cordoned.log.dirs")
     return site.leader(topic)
 
 

@@ -60,7 +60,7 @@ PlanResult plan_whole_cluster(PlanInput input, const MoveOptions& options) {
     broker.excluded = excluded.contains(broker.id);
   }
   input.settings.regions = options.regions;
-  if (input.balancing() && !excluded.empty()) {
+  if (input.settings.automatic && !excluded.empty()) {
     print_error("balancing is on, and may undo what --exclude achieves");
   }
   balance::Plan plan = balance::plan_rebalance(input.placement, input.settings);
@@ -89,7 +89,7 @@ rt::Task<int> rebalance_cluster(client::Cluster* cluster, const MoveOptions* opt
     for (const PlacementBroker& broker : input.placement.brokers) {
       if (!broker.down_for && broker.disks.empty()) silent.push_back(broker.id);
     }
-    if (input.balancing() && !settings) {
+    if (input.settings.automatic && !settings) {
       print_error(
           "this plan assumes the default disk limit and no excluded topics, because the "
           "settings of balancing cannot be read: " +
@@ -145,9 +145,7 @@ PlanResult plan_what_can_leave(PlanInput input, const std::set<base::BrokerId>& 
 rt::Task<int> drain_brokers(client::Cluster* cluster, const MoveOptions* options,
                             rt::StopToken interrupted) {
   MoveRequest request = options->request();
-  bool balancing = false;
-  request.plan = [options, &balancing](const PlanInput& input) -> PlanResult {
-    balancing = input.balancing();
+  request.plan = [options](const PlanInput& input) -> PlanResult {
     const auto leaving = TRY(known_brokers(input.placement, options->brokers));
     return plan_what_can_leave(input, leaving);
   };
@@ -155,10 +153,8 @@ rt::Task<int> drain_brokers(client::Cluster* cluster, const MoveOptions* options
   request.hidden = hidden_replicas_on(request.emptied);
   const int code = co_await run_moves(cluster, std::move(request), interrupted);
   if (code == kExitDone && options->execute && !options->client->json) {
-    std::cout << (balancing
-                      ? "A drained broker stays a member."
-                      : "A drained broker gets replicas of new topics, also while it is down.")
-              << " To unregister it: moldau cluster remove NODE --execute\n";
+    std::cout << "A drained broker stays a member. To unregister it: "
+                 "moldau cluster remove NODE --execute\n";
   }
   co_return code;
 }
@@ -263,7 +259,7 @@ void add_move_commands(CLI::App& cluster, ClientOptions& client, Action& action)
       "  moldau cluster rebalance\n"
       "  moldau cluster rebalance --execute --throttle 50MB");
 
-  command = add("drain", "Move all replicas off brokers", &drain_brokers);
+  command = add("drain", "Move all replicas off brokers, and keep them empty", &drain_brokers);
   command->add_option("node", options->brokers, "Ids of the brokers")
       ->required()
       ->delimiter(',')

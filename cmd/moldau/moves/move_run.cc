@@ -17,7 +17,11 @@
 #include "cmd/moldau/moves/move_throttle.h"
 #include "cmd/moldau/moves/setting_steps.h"
 #include "cmd/moldau/usage/value_checks.h"
+#include "metadata/metadata_version.h"
+#include "metadata/reserved_topics.h"
 #include "survey/units.h"
+#include "wire/incremental_alter_configs_request.h"
+#include "wire/incremental_alter_configs_response.h"
 
 namespace moldau::cmd {
 namespace {
@@ -73,18 +77,50 @@ bool was_moved_on(const PartitionMove& move, const BrokerIds& replicas) {
          (both.size() == move.to.size() || !std::ranges::is_permutation(replicas, both));
 }
 
+// Apache Kafka before 4.3 would store the setting, and ignore it.
+rt::Task<ClientResult<bool>> has_cordons(client::Cluster* cluster) {
+  client::Admin admin(*cluster);
+  for (const client::FeatureLevel& feature : CO_TRY(co_await admin.features())) {
+    if (feature.name != metadata::kMetadataVersionFeature) continue;
+    // A level that this release does not know is a later one.
+    const auto version = metadata::MetadataVersion::from_level(feature.finalized);
+    co_return version ? version->cordoned_log_dirs()
+                      : feature.finalized > metadata::supported_range(feature.name).max;
+  }
+  co_return false;
+}
+
+rt::Task<ClientResult<void>> set_through_any_broker(client::Cluster* cluster, SettingStep step) {
+  wire::IncrementalAlterConfigsRequest request;
+  request.resources.push_back(
+      {.resource_type = std::to_underlying(step.kind),
+       .resource_name = step.name,
+       .configs = {{.name = step.change.name, .value = step.change.value}}});
+  const auto response = CO_TRY(co_await cluster->call_any<wire::IncrementalAlterConfigsResponse>(
+      std::move(request), cluster->default_deadline()));
+  for (const auto& result : response.responses) {
+    if (result.error_code == wire::ErrorCode::kNone) continue;
+    co_return client::fail(result.error_code,
+                           result.error_message.value_or(wire::to_string(result.error_code)));
+  }
+  co_return {};
+}
+
 rt::Task<ClientResult<void>> execute_request(client::Cluster* cluster, const PlannedMoves* planned,
                                              const MoveRequest* request,
                                              rt::StopToken interrupted) {
-  CO_TRY(co_await cordon_emptied(cluster, &planned->input, request));
+  const std::string no_cordon = CO_TRY(co_await cordon_emptied(cluster, &planned->input, request));
   if (request->elect_all_leaders || !planned->with_running().empty()) {
     CO_TRY(co_await execute_plan(cluster, planned, request, interrupted));
   }
-  if (!planned->input.balancing() || request->emptied.empty()) co_return {};
-  // The controller may have given the brokers a replica before it heard of their cordons.
+  if (request->emptied.empty()) co_return {};
+  // The brokers may have got a replica between the plan and their cordons.
   PlannedMoves rest = CO_TRY(co_await make_plan(cluster, request));
   CO_TRY(co_await move_in_rounds(cluster, request, std::move(rest), interrupted));
-  co_return {};
+  if (no_cordon.empty()) co_return {};
+  co_return client::fail(wire::ErrorCode::kUnsupportedVersion,
+                         "the replicas have moved, but new ones can arrive: " + no_cordon +
+                             "; or unregister the broker: moldau cluster remove NODE --execute");
 }
 
 }  // namespace
@@ -116,37 +152,42 @@ rt::Task<ClientResult<PlannedMoves>> make_plan(client::Cluster* cluster,
   co_return PlannedMoves{.input = std::move(input), .plan = std::move(*plan)};
 }
 
-rt::Task<ClientResult<void>> cordon_emptied(client::Cluster* cluster, const PlanInput* input,
-                                            const MoveRequest* request) {
-  if (!input->balancing()) co_return {};
+rt::Task<ClientResult<std::string>> cordon_emptied(client::Cluster* cluster, const PlanInput* input,
+                                                   const MoveRequest* request) {
+  if (request->emptied.empty()) co_return "";
+  if (!CO_TRY(co_await has_cordons(cluster))) {
+    co_return "a cordon needs metadata.version 4.3; run moldau cluster features upgrade, and "
+        "this command again";
+  }
+  std::string why_not;
   for (const PlacementBroker& broker : input->placement.brokers) {
     if (std::ranges::count(request->emptied, broker.id) == 0) continue;
     SettingStep step{.name = broker_list({broker.id}), .change = {"cordoned.log.dirs", "*"}};
-    const std::string warning =
-        "broker " + step.name + " is not cordoned, so balancing may fill it again: ";
-    if (broker.down_for) {
-      print_error(warning + "it is down");
-      continue;
-    }
-    const auto set = co_await apply_steps(cluster, SettingSteps(1, step));
-    if (!set && set.error().code == wire::ErrorCode::kClusterAuthorizationFailed) {
+    const auto set = co_await (broker.down_for ? set_through_any_broker(cluster, step)
+                                               : apply_steps(cluster, SettingSteps(1, step)));
+    const wire::ErrorCode code = set ? wire::ErrorCode::kNone : set.error().code;
+    if (code == wire::ErrorCode::kBrokerIdNotRegistered) continue;
+    if (code == wire::ErrorCode::kClusterAuthorizationFailed) {
       if (!broker.disks.empty() && !broker.available) continue;  // somebody has cordoned it
       co_return client::fail(
-          set.error().code,
-          warning + "ask a user with ALTER_CONFIGS on the cluster to run: " + step.command());
+          code, fmt::format("broker {} would not stay empty without a cordon: ask a user with "
+                            "ALTER_CONFIGS on the cluster to run: {}",
+                            step.name, step.command()));
     }
-    // Below metadata.version 4.3 there are no cordons, and balancing is blocked.
-    if (!set && set.error().code != wire::ErrorCode::kInvalidConfig) co_return set;
+    if (!set && !broker.down_for) co_return std::unexpected(set.error());
     step.change.value.reset();
     if (!set) {
-      print_error(warning + set.error().message);
-    } else if (!request->json) {
-      std::cout << "Broker " << step.name << " is cordoned. To undo that: " << step.command()
-                << "\n"
-                << std::flush;
+      why_not = fmt::format(
+          "broker {} is down, and no other takes its cordon ({}); start it, and "
+          "run this command again",
+          step.name, set.error().message);
+    } else {
+      (request->json ? std::cerr : std::cout)
+          << "Broker " << step.name << " is cordoned. To undo that: " << step.command() << "\n"
+          << std::flush;
     }
   }
-  co_return {};
+  co_return why_not;
 }
 
 // A reassignment also disappears when somebody cancels it, so the replicas are compared.
@@ -163,8 +204,11 @@ rt::Task<ClientResult<void>> confirm_moves(client::Cluster* cluster, const MoveP
     return std::ranges::all_of(topic.partitions, [&](const auto& partition) {
       const auto& moved = wanted[topic.name.value_or(base::TopicName())];
       const auto move = moved.find(static_cast<std::size_t>(partition.partition_index.value()));
-      return move == moved.end() || move->second->to == partition.replica_nodes ||
-             (balancing && was_moved_on(*move->second, partition.replica_nodes));
+      if (move == moved.end() || move->second->to == partition.replica_nodes) return true;
+      // The controller lets internal topics grow at any time.
+      const bool may_move_on =
+          balancing || metadata::reserved_row(move->second->id.topic.view()) != nullptr;
+      return may_move_on && was_moved_on(*move->second, partition.replica_nodes);
     });
   });
   if (arrived) co_return {};
@@ -223,7 +267,7 @@ rt::Task<int> run_moves(client::Cluster* cluster, MoveRequest request, rt::StopT
   if (const auto whole = co_await check_hidden_work(cluster, request.hidden); !whole) {
     if (request.execute && result) {
       result = whole;
-    } else {
+    } else if (result || result.error().message != whole.error().message) {
       print_error(whole.error().message);
     }
   }

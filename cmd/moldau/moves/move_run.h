@@ -39,11 +39,10 @@ struct PlannedMoves {
 [[nodiscard]] rt::Task<client::ClientResult<PlannedMoves>> make_plan(client::Cluster* cluster,
                                                                      const MoveRequest* request);
 
-// While balancing is on, cordons those of the emptied brokers that run, or it would fill them
-// again.
-[[nodiscard]] rt::Task<client::ClientResult<void>> cordon_emptied(client::Cluster* cluster,
-                                                                  const PlanInput* input,
-                                                                  const MoveRequest* request);
+// Cordons the emptied brokers, so that they get no new replicas. Fails if the user lacks the right.
+// Returns why the cluster cannot cordon one of them, or an empty text.
+[[nodiscard]] rt::Task<client::ClientResult<std::string>> cordon_emptied(
+    client::Cluster* cluster, const PlanInput* input, const MoveRequest* request);
 
 // Returns the exit code. Moves go on in the cluster when `interrupted` stops.
 [[nodiscard]] rt::Task<int> run_moves(client::Cluster* cluster, MoveRequest request,

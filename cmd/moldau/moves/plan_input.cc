@@ -56,10 +56,8 @@ rt::Task<client::ClientResult<PlacedPartitions>> read_partitions(client::Cluster
 
 // Metadata shows the old and the new replicas of a move as one list. For a move that ends just
 // before the moves are listed, or begins just after, the shorter of two readings is the true one.
-rt::Task<client::ClientResult<PlacedPartitions>> read_with_moves(client::Cluster* cluster,
-                                                                 bool balancing) {
-  PlacedPartitions earlier;
-  if (balancing) earlier = CO_TRY(co_await read_partitions(cluster));
+rt::Task<client::ClientResult<PlacedPartitions>> read_with_moves(client::Cluster* cluster) {
+  const PlacedPartitions earlier = CO_TRY(co_await read_partitions(cluster));
   client::ReassignmentAdmin admin(cluster);
   const auto moves = CO_TRY(co_await admin.list());
   PlacedPartitions partitions = CO_TRY(co_await read_partitions(cluster));
@@ -81,6 +79,7 @@ rt::Task<client::ClientResult<PlacedPartitions>> read_with_moves(client::Cluster
 struct BalancerFacts {
   config::Layers layers;
   wire::BalanceStatus status;
+  bool repairing = false;
 };
 
 // The controllers' files cannot be read from here, so the file of a broker stands in for them.
@@ -94,7 +93,10 @@ rt::Task<BalancerFacts> read_balancer(client::Cluster* cluster, const ClusterDis
     request.topics.emplace();
     request.unknown_tags.push_back({.tag = wire::kHealthTag, .bytes = {}});
     const auto told = co_await cluster->call_broker<wire::DescribeLogDirsResponse>(asked, request);
-    if (told) facts.status = wire::balance_status_in(told->unknown_tags).value_or(facts.status);
+    if (const auto status = told ? wire::balance_status_in(told->unknown_tags) : std::nullopt) {
+      facts.status = *status;
+      facts.repairing = status->state == wire::BalanceStatus::State::kOff;
+    }
   }
   client::SettingsAdmin admin(*cluster);
   for (const auto& [name, described] :
@@ -110,7 +112,7 @@ rt::Task<BalancerFacts> read_balancer(client::Cluster* cluster, const ClusterDis
   if (facts.status.state != wire::BalanceStatus::State::kOff) {
     facts.layers.file[std::string(config::kBalanceEnableKey)] = "true";
   }
-  if (!config::is_balance_enabled(facts.layers)) facts.status = {};
+  if (!facts.repairing && !config::is_balance_enabled(facts.layers)) facts.status = {};
   co_return facts;
 }
 
@@ -190,7 +192,8 @@ rt::Task<client::ClientResult<PlanInput>> read_plan_input(client::Cluster* clust
   const bool limited = settings.enabled || balancer.layers.is_set("moldau.balance.disk.percent");
   PlanInput input{.settings = {.automatic = settings.enabled,
                                .disk_percent = limited ? settings.disk_percent : 100},
-                  .has_disk_limit = limited};
+                  .has_disk_limit = limited,
+                  .repairing = balancer.repairing};
   Placement& placement = input.placement;
   std::map<base::BrokerId, PlacementBroker> brokers;
   const auto add_down = [&](base::BrokerId id) -> PlacementBroker& {
@@ -210,7 +213,7 @@ rt::Task<client::ClientResult<PlanInput>> read_plan_input(client::Cluster* clust
       broker.disks = found->second.disks;
     broker.available = !std::ranges::all_of(broker.disks, &balance::Disk::cordoned);
   }
-  for (auto& [id, partition] : CO_TRY(co_await read_with_moves(cluster, settings.enabled))) {
+  for (auto& [id, partition] : CO_TRY(co_await read_with_moves(cluster))) {
     add_replica_sizes(disks, balancer.status, partition);
     for (const BrokerIds* named : {&partition.replicas, &partition.isr, &partition.adding}) {
       for (const base::BrokerId replica : *named) add_down(replica);

@@ -13,9 +13,10 @@ struct PlanInput {
   Placement placement;
   balance::Settings settings;
   bool has_disk_limit = false;  // balancing is on, or moldau.balance.disk.percent is set
+  bool repairing = false;       // balancing is off, and the controller rebuilds or adds replicas
 
-  // Whether moldau.balance.enable is set, so that the controller begins moves of its own.
-  [[nodiscard]] bool balancing() const { return settings.automatic; }
+  // Whether the controller begins moves of its own at present.
+  [[nodiscard]] bool balancing() const { return settings.automatic || repairing; }
 };
 
 // Reads the cluster's replica placement and balancing settings. A setting that the user may not

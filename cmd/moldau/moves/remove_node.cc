@@ -87,8 +87,7 @@ rt::Task<client::ClientResult<void>> send_removal(client::Cluster* cluster, base
   }
 }
 
-rt::Task<client::ClientResult<void>> take_out(client::Cluster* cluster, LeavingNode node,
-                                              bool uncordon) {
+rt::Task<client::ClientResult<void>> take_out(client::Cluster* cluster, LeavingNode node) {
   // The vote goes first: an unregistered broker stops, and with it the controller in its process.
   if (node.voter) {
     wire::RemoveRaftVoterRequest request;
@@ -102,7 +101,7 @@ rt::Task<client::ClientResult<void>> take_out(client::Cluster* cluster, LeavingN
   wire::UnregisterBrokerRequest request;
   request.broker_id = node.id;
   request.unknown_tags.push_back({.tag = wire::kUnregisterIfEmptyTag, .bytes = {}});
-  if (uncordon) request.unknown_tags.push_back({.tag = wire::kUncordonTag, .bytes = {}});
+  request.unknown_tags.push_back({.tag = wire::kUncordonTag, .bytes = {}});
   co_return co_await send_removal<wire::UnregisterBrokerResponse>(
       cluster, node.id, std::move(request), wire::ErrorCode::kBrokerIdNotRegistered);
 }
@@ -158,13 +157,12 @@ rt::Task<client::ClientResult<void>> run_removal(client::Cluster* cluster,
     std::cout.flush();
   }
   if (!request->execute) co_return {};
-  const bool balancing = planned.input.balancing();
-  if (balancing && node.running) {
+  if (planned.input.settings.automatic && node.running) {
     CO_TRY(co_await cordon_emptied(cluster, &planned.input, request));
     planned = CO_TRY(co_await make_plan(cluster, request));
   }
   CO_TRY(co_await move_in_rounds(cluster, request, std::move(planned), interrupted));
-  CO_TRY(co_await take_out(cluster, node, balancing));
+  CO_TRY(co_await take_out(cluster, node));
   const auto after = CO_TRY(co_await confirm_removal(cluster, node));
   (*document)["done"] = true;
   const survey::NodeLoss loss = co_await survey::read_node_loss(cluster, &after);

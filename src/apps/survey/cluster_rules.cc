@@ -636,7 +636,7 @@ Findings balance_findings(const wire::BalanceStatus& status) {
     found.push_back({.gravity = Gravity::kWarning,
                      .rule = "balance-blocked",
                      .what = obstacle.what,
-                     .why = "Balancing is on, and cannot repair this by itself.",
+                     .why = "The controller cannot repair this by itself.",
                      .fix = obstacle.fix});
   }
   return found;

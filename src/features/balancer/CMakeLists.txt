@@ -1,2 +1,2 @@
 add_module(balancer
-  DEPS base config rt wire metadata storage balance controller_server replication membership apis)
+  DEPS base config rt wire metadata storage balance controller controller_server replication membership apis)

@@ -8,7 +8,6 @@
 
 #include "balancer/measure.h"
 #include "balancer/round_driver.h"
-#include "config/balance_settings.h"
 #include "rt/scope.h"
 #include "wire/balancing_tags.h"
 
@@ -33,14 +32,15 @@ class Balancer final : public broker::Feature {
 
   void respond_to_heartbeat(base::BrokerId broker, const wire::UnknownTags& request,
                             wire::UnknownTags& response) override {
-    if (!config::is_balance_enabled(node_->publisher().layers())) return;
+    const Mode mode = mode_of(node_->publisher().layers());
+    if (mode == Mode::kOff) return;
     if (driver_ == nullptr && !driving_.stop_requested()) {
       driver_ = std::make_unique<RoundDriver>(*node_, begun_, driving_.token());
       driving_.spawn(drive());
     }
     if (driver_ != nullptr && driver_->in_charge()) {
       driver_->respond_to_heartbeat(broker, request, response);
-    } else {
+    } else if (mode == Mode::kBalance) {
       response.push_back(balancing_tag(std::nullopt));
     }
   }
@@ -71,7 +71,7 @@ class Balancer final : public broker::Feature {
     broker::MetricFamily moves{"moldau_balance_moves_total",
                                "Moves that this controller's balancing has begun."};
     using enum balance::Reason;
-    for (const balance::Reason reason : {kDead, kRack, kDisk, kReplicas, kLeaders}) {
+    for (const balance::Reason reason : {kDead, kRack, kDisk, kReplicas, kLeaders, kFactor}) {
       moves.add({{"reason", std::string(balance::to_string(reason))}}, begun_[reason]);
     }
     broker::MetricFamily blocked{"moldau_balance_blocked",

@@ -1,5 +1,5 @@
-// Creates the feature that balances a cluster by reassigning replicas. Broker heartbeats drive it,
-// so it has no task and no timer while it is off. Lives on loop 0.
+// Creates the feature that repairs and balances a cluster by reassigning replicas. Broker
+// heartbeats drive it, so it has a task only on the active controller. Lives on loop 0.
 #pragma once
 
 #include <memory>

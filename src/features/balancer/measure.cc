@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "balance/placement.h"
-#include "config/balance_settings.h"
+#include "balancer/round.h"
 #include "rt/call.h"
 #include "storage/log_store.h"
 #include "storage/storage.h"
@@ -95,7 +95,7 @@ rt::Task<std::optional<Usage>> measure_usage(broker::BrokerServices* node, Usage
     if (!space) co_return std::nullopt;
     usage.directories[directory->id()] = *space;
     const balance::Disk disk{.total_bytes = space->total_bytes, .free_bytes = space->free_bytes};
-    const int limit = config::resolve_balance(node->publisher().layers()).disk_percent;
+    const int limit = disk_limit(node->publisher().layers());
     directory->near_limit() = disk.bytes_above_margin(limit) > 0;
   }
   co_return usage;

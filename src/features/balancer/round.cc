@@ -5,9 +5,12 @@
 #include "base/assert.h"
 #include "config/balance_settings.h"
 #include "config/link_settings.h"
+#include "config/replication_floor.h"
 #include "config/residency.h"
 #include "config/tier_settings.h"
 #include "config/topic_config.h"
+#include "controller/internal_growth.h"
+#include "metadata/default_copies.h"
 #include "metadata/era_of.h"
 #include "metadata/node_kind.h"
 #include "metadata/rack_rules.h"
@@ -18,6 +21,9 @@ namespace {
 
 using metadata::ResourceType;
 using Obstacle = wire::BalanceStatus::Obstacle;
+
+// Without balancing nothing relieves a disk, so the default limit would only withhold copies.
+constexpr int kRepairDiskPercent = 95;
 
 base::Duration dead_after(const config::BalanceSettings& settings) {
   constexpr auto kLongest = std::chrono::floor<base::Milliseconds64>(base::Duration::max());
@@ -137,7 +143,7 @@ bool may_be_copy(const metadata::Image& image) {
          metadata::doubt_of(image) != metadata::kNoDoubt;
 }
 
-std::optional<Obstacle> obstacle_to_all(const metadata::Image& image) {
+std::optional<Obstacle> obstacle_to_all(const metadata::Image& image, Mode mode) {
   if (may_be_copy(image)) {
     return Obstacle{"nothing is moved, because this cluster may run on a copy of another's disks",
                     "see moldau tier status; if this cluster replaces the original, run "
@@ -150,7 +156,7 @@ std::optional<Obstacle> obstacle_to_all(const metadata::Image& image) {
                     "replace it with Moldau, or run moldau cluster remove " + number};
   }
   const auto version = image.metadata_version();
-  if (version && version->cordoned_log_dirs()) return std::nullopt;
+  if (mode == Mode::kRepair || (version && version->cordoned_log_dirs())) return std::nullopt;
   return Obstacle{
       "nothing is moved, because metadata.version is below 4.3, so no broker could be kept empty",
       "moldau cluster features upgrade --release-version 4.3"};
@@ -167,7 +173,63 @@ void list_dead(const Facts& facts, base::Duration dead_time, wire::BalanceStatus
   status.brokers_with_dead_directory.assign(brokers.begin(), brokers.end());
 }
 
+std::size_t grows_to(const metadata::Image& image, const metadata::Topic& topic) {
+  return static_cast<std::size_t>(controller::internal_growth(image, topic.name.view()).replicas);
+}
+
+bool may_grow(const metadata::Image& image, const metadata::Topic& topic) {
+  const std::size_t wanted = grows_to(image, topic);
+  if (wanted == 1) return false;
+  const auto barred = barred_brokers(image, image.configs(ResourceType::kTopic, topic.name.view()));
+  for (const auto& [index, partition] : topic.partitions) {
+    if (partition.replicas.size() - partition.adding_replicas.size() >= wanted) continue;
+    for (const auto& [id, broker] : image.brokers()) {
+      const bool lacks = !partition.replicas.contains(id) || partition.adding_replicas.contains(id);
+      if (lacks && broker.active() && broker.has_uncordoned_dirs() && !barred.contains(id))
+        return true;
+    }
+  }
+  return false;
+}
+
+// Returns the min.insync.replicas that the topic of `move` must store first, if any. A topic that
+// was created on one broker has stored 1.
+std::optional<std::int32_t> min_isr_before(const Facts& facts, const balance::PartitionMove& move) {
+  if (move.reason != balance::Reason::kFactor || std::ssize(move.to) < config::kSafeReplicas)
+    return std::nullopt;
+  const std::string_view topic = move.id.topic.view();
+  const config::Values& stored = facts.image.configs(ResourceType::kTopic, topic);
+  const std::int32_t wanted = controller::internal_growth(facts.image, topic).min_isr;
+  if (!stored.contains("min.insync.replicas") ||
+      config::resolve_topic(facts.layers, stored).min_insync_replicas >= wanted) {
+    return std::nullopt;
+  }
+  return wanted;
+}
+
+// A minimum is capped at the replicas that a partition had before its move. So a higher one stops
+// no commit while those are in sync.
+bool is_in_sync(const metadata::Topic& topic) {
+  for (const auto& [index, partition] : topic.partitions) {
+    for (const base::BrokerId id : partition.replicas) {
+      if (!partition.isr.contains(id) && !partition.adding_replicas.contains(id)) return false;
+    }
+  }
+  return true;
+}
+
 }  // namespace
+
+Mode mode_of(const config::Layers& layers) {
+  if (!layers.is_set(config::kBalanceEnableKey)) return Mode::kRepair;
+  return config::is_balance_enabled(layers) ? Mode::kBalance : Mode::kOff;
+}
+
+int disk_limit(const config::Layers& layers) {
+  const bool applies =
+      config::is_balance_enabled(layers) || layers.is_set("moldau.balance.disk.percent");
+  return applies ? config::resolve_balance(layers).disk_percent : kRepairDiskPercent;
+}
 
 bool reports_usage(const metadata::BrokerRegistration& broker) {
   return !metadata::runs_kafka(broker.features);
@@ -196,15 +258,16 @@ balance::Placement placement_of(const Facts& facts) {
     const std::string_view name = topic->name.view();
     const config::Values& values = image.configs(ResourceType::kTopic, name);
     const auto config = values.empty() ? defaults : config::resolve_topic(facts.layers, values);
-    const auto minimum = metadata::minimum_with(image, values, config.min_insync_replicas);
+    const auto minimum = metadata::minimum_with(image, values, config);
     placement.topics[topic->name] = {
         .barred = barred_brokers(image, values),
-        .min_replicas = minimum.replicas,
+        .min_replicas = metadata::shown_min_isr(minimum, *topic),
         .min_racks = minimum.racks,
         .min_regions = minimum.regions,
         .leader_racks = metadata::leader_racks_with(image, values),
         .tiered = config::is_tiered(name, config, has_tier),
-        .excluded = settings.excludes(name) || is_changing_writer(values)};
+        .excluded = settings.excludes(name) || is_changing_writer(values),
+        .grows_to = grows_to(image, *topic)};
     add_partitions(facts, *topic, minimum, dead_after(settings), placement);
   }
   return placement;
@@ -213,18 +276,20 @@ balance::Placement placement_of(const Facts& facts) {
 Round plan_round(const Facts& facts) {
   const config::BalanceSettings settings = config::resolve_balance(facts.layers);
   Round round{.running = running_moves(facts.image)};
-  if (!settings.enabled) return round;
+  const Mode mode = mode_of(facts.layers);
+  if (mode == Mode::kOff || (mode == Mode::kRepair && !needs_repair(facts))) return round;
   list_dead(facts, dead_after(settings), round.status);
-  if (auto obstacle = obstacle_to_all(facts.image)) {
+  if (auto obstacle = obstacle_to_all(facts.image, mode)) {
     round.status.obstacles.push_back(std::move(*obstacle));
     return round;
   }
   const balance::Plan plan =
       balance::plan_rebalance(placement_of(facts), {.automatic = true,
                                                     .one_round = true,
-                                                    .disk_percent = settings.disk_percent,
+                                                    .disk_percent = disk_limit(facts.layers),
                                                     .dead_after = dead_after(settings),
-                                                    .target_after = 2 * settings.interval});
+                                                    .target_after = 2 * settings.interval,
+                                                    .repairs_only = mode == Mode::kRepair});
   for (const balance::Cancel& cancel : plan.cancels) {
     round.steps.push_back({cancel.id, std::nullopt, cancel.reason,
                            "cancel the move of " + cancel.id.to_string() + " to broker " +
@@ -232,9 +297,15 @@ Round plan_round(const Facts& facts) {
   }
   const auto has_reported = [&](base::BrokerId id) { return facts.reports.contains(id); };
   for (const balance::PartitionMove& move : plan.moves) {
-    ASSERT(move.from.size() == move.to.size());
+    ASSERT((move.from.size() < move.to.size()) == (move.reason == balance::Reason::kFactor));
+    ASSERT(move.from.size() <= move.to.size());
     // The planner has taken a partition of unknown size for empty, so it might not fit.
     if (std::ranges::none_of(move.from, has_reported)) continue;
+    if (const auto min_isr = min_isr_before(facts, move)) {
+      if (is_in_sync(*facts.image.topic(move.id.topic.view())))
+        round.min_isrs[move.id.topic] = *min_isr;
+      continue;
+    }
     round.steps.push_back({move.id, move.to, move.reason,
                            "move " + move.id.to_string() + " from " +
                                balance::broker_list(move.from) + " to " +
@@ -244,6 +315,25 @@ Round plan_round(const Facts& facts) {
     if (obstacle.blocks()) round.status.obstacles.push_back({obstacle.what, obstacle.fix});
   }
   return round;
+}
+
+bool needs_repair(const Facts& facts) {
+  const metadata::Image& image = facts.image;
+  if (metadata::has_kafka_node(image)) return false;
+  const config::BalanceSettings settings = config::resolve_balance(facts.layers);
+  wire::BalanceStatus status;
+  list_dead(facts, dead_after(settings), status);
+  if (!status.brokers_with_dead_directory.empty()) return true;
+  for (const auto& [id, topic] : image.topics()) {
+    if (!settings.excludes(topic->name.view()) && may_grow(image, *topic)) return true;
+    if (status.dead_brokers.empty()) continue;
+    for (const auto& [index, partition] : topic->partitions) {
+      for (const base::BrokerId dead : status.dead_brokers) {
+        if (partition.replicas.contains(dead)) return true;
+      }
+    }
+  }
+  return false;
 }
 
 bool is_stale(const Step& step, const metadata::Image& planned, const metadata::Image& now) {

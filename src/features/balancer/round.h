@@ -3,6 +3,7 @@
 // Pure; any thread.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
@@ -19,6 +20,16 @@
 #include "wire/balance_status.h"
 
 namespace moldau::balancer {
+
+// What the active controller does by itself.
+enum class Mode : std::uint8_t {
+  kOff,      // moldau.balance.enable=false
+  kRepair,   // That key is unset: it rebuilds dead replicas, and lets internal topics grow.
+  kBalance,  // It pursues all goals.
+};
+[[nodiscard]] Mode mode_of(const config::Layers& layers);
+// Returns how full a move may make a disk, in percent.
+[[nodiscard]] int disk_limit(const config::Layers& layers);
 
 // The replicas of each partition that is being reassigned.
 using RunningMoves = std::map<base::TopicIdPartition, metadata::Replicas>;
@@ -50,6 +61,9 @@ struct Step {
 
 struct Round {
   std::vector<Step> steps;
+  // The new min.insync.replicas of internal topics that are about to grow to three replicas. They
+  // have no steps before they store it, so a change of controller cannot leave it too low.
+  std::map<base::TopicName, std::int32_t> min_isrs;
   RunningMoves running;  // the reassignments under way, not counting `steps`
   // The balancer's status after this round. Its `state` field is not set, since that depends on
   // whether `steps` succeed.
@@ -59,6 +73,9 @@ struct Round {
 [[nodiscard]] bool reports_usage(const metadata::BrokerRegistration& broker);
 [[nodiscard]] balance::Placement placement_of(const Facts& facts);
 [[nodiscard]] Round plan_round(const Facts& facts);
+// Returns whether a replica is dead, or an internal topic could grow or is growing. It needs no
+// reports. It is false beside Apache Kafka, where nothing moves by default.
+[[nodiscard]] bool needs_repair(const Facts& facts);
 
 // Returns whether metadata on which `step` depends has changed between `planned`, the image from
 // which it was planned, and `now`.

@@ -219,6 +219,108 @@ TEST_F(BalancerRound, AStepIsStaleWhenWhatItRestsOnHasChanged) {
   EXPECT_TRUE(stale());
 }
 
+// moldau.balance.enable is not set.
+class BalancerRepair : public BalancerRound {
+ protected:
+  void SetUp() override {
+    BalancerRound::SetUp();
+    facts.layers.file.erase("moldau.balance.enable");
+    for (int id = 1; id <= 4; ++id) announce(id);
+  }
+  void announce(int id, std::int16_t replicas = 3, const std::string& rack = "") {
+    auto record = broker(id);
+    if (!rack.empty()) record.rack = rack;
+    for (const char* key : {"offsets.topic", "transaction.state.log"}) {
+      record.features.push_back({.name = "moldau." + std::string(key) + ".replication.factor",
+                                 .max_supported_version = replicas});
+    }
+    record.features.push_back(
+        {.name = "moldau.transaction.state.log.min.isr", .max_supported_version = 2});
+    apply(record);
+  }
+  void shrink_to_first() {
+    apply(wire::PartitionChangeRecord{.partition_id = base::PartitionIndex(0),
+                                      .topic_id = topic,
+                                      .isr = std::vector{BrokerId(1)},
+                                      .replicas = std::vector{BrokerId(1)},
+                                      .directories = std::vector{directory(1)}});
+  }
+};
+
+TEST_F(BalancerRepair, NothingMovesForEvennessOrForARestart) {
+  add_topic("t", 12);
+  report(3, 990, 10);
+  EXPECT_EQ(steps_after(), Texts());
+  EXPECT_FALSE(needs_repair(facts));
+  lose_third();
+  EXPECT_EQ(steps_after(14min), Texts());
+  EXPECT_FALSE(needs_repair(facts));
+}
+
+TEST_F(BalancerRepair, ADeadReplicaIsRebuiltUnlessBalancingIsSetToFalse) {
+  lose_third();
+  EXPECT_EQ(steps_after(), replaced);
+  facts.layers.file["moldau.balance.enable"] = "false";
+  EXPECT_EQ(steps_after(), Texts());
+}
+
+TEST_F(BalancerRepair, APartitionThatCannotCommitKeepsItsDeadReplica) {
+  lose_third();
+  set_isr({BrokerId(1)});
+  expect_blocked("too few replicas in sync");
+}
+
+TEST_F(BalancerRepair, BesideKafkaNothingMovesAndNothingIsBlocked) {
+  lose_third();
+  auto second = broker(2);
+  second.features = {{.name = "share.version", .max_supported_version = 1}};
+  apply(second);
+  EXPECT_EQ(steps_after(), Texts());
+  EXPECT_EQ(round.status, wire::BalanceStatus());
+}
+
+TEST_F(BalancerRepair, AnInternalTopicGrowsIntoOtherRacksUpToItsNumber) {
+  shrink_to_first();
+  EXPECT_EQ(steps_after(0s), Texts());
+  add_topic("__consumer_offsets");
+  shrink_to_first();
+  announce(2, 3, "eu/1");
+  EXPECT_EQ(steps_after(0s), Texts{"move __consumer_offsets-0 from 1 to 1,3,4"});
+  announce(4, 2);
+  EXPECT_EQ(steps_after(0s), Texts{"move __consumer_offsets-0 from 1 to 1,3"});
+  announce(4, 1);
+  EXPECT_EQ(steps_after(0s), Texts());
+  EXPECT_FALSE(needs_repair(facts));
+}
+
+TEST_F(BalancerRepair, AnInternalTopicGrowsOntoNoBrokerThatIsCordonedOrDown) {
+  add_topic("__consumer_offsets");
+  shrink_to_first();
+  apply(wire::BrokerRegistrationChangeRecord{
+      .broker_id = BrokerId(2),
+      .broker_epoch = facts.image.broker(BrokerId(2))->epoch,
+      .cordoned_log_dirs = std::vector{directory(2), directory(2, 1)}});
+  apply(wire::BrokerRegistrationChangeRecord{.broker_id = BrokerId(3),
+                                             .broker_epoch = facts.image.broker(BrokerId(3))->epoch,
+                                             .fenced = 1});
+  EXPECT_EQ(steps_after(0s), Texts{"move __consumer_offsets-0 from 1 to 1,4"});
+  facts.layers.file["moldau.balance.exclude.topics"] = "__*";
+  EXPECT_EQ(steps_after(0s), Texts());
+}
+
+TEST_F(BalancerRepair, AStoredMinimumRisesBeforeItsTopicGrows) {
+  add_topic("__transaction_state");
+  set(2, "__transaction_state", "min.insync.replicas", "1");
+  EXPECT_EQ(steps_after(0s), Texts());
+  EXPECT_TRUE(round.min_isrs.empty());
+  shrink_to_first();
+  EXPECT_EQ(steps_after(0s), Texts());
+  EXPECT_EQ(round.min_isrs.at(base::TopicName("__transaction_state")), 2);
+  set(2, "__transaction_state", "min.insync.replicas", "2");
+  EXPECT_EQ(steps_after(0s), Texts{"move __transaction_state-0 from 1 to 1,2,3"});
+  EXPECT_TRUE(round.min_isrs.empty());
+}
+
 // Each of four partitions is on two neighbouring brokers.
 class BalancerBytes : public BalancerRound {
  protected:

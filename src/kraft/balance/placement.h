@@ -2,6 +2,7 @@
 // are. These are plain values, so a plan can be made on any thread.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -83,6 +84,8 @@ struct TopicRules {
   std::vector<std::string> leader_racks{};
   bool tiered = false;
   bool excluded = false;  // True if a rebalance counts the topic's replicas but never moves them.
+  // A rebalance adds replicas to each partition that has fewer, as far as there are brokers.
+  std::size_t grows_to = 0;
 };
 
 struct Placement {

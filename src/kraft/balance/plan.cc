@@ -7,6 +7,7 @@
 
 #include "balance/internal/steps.h"
 #include "base/result.h"
+#include "metadata/reserved_topics.h"
 
 namespace moldau::balance {
 namespace {
@@ -94,6 +95,13 @@ std::unexpected<std::string> too_few(const Part& part, const std::string& messag
   return std::unexpected(message + (resident ? " (within the topic's moldau.residency)" : ""));
 }
 
+std::string advice_to_cordon(base::BrokerId broker) {
+  return fmt::format(
+      "; that topic grows again unless you first run: moldau config set broker {} "
+      "'cordoned.log.dirs=*'",
+      broker.value());
+}
+
 }  // namespace
 
 std::string_view to_string(Reason reason) {
@@ -128,13 +136,15 @@ std::expected<MovePlan, std::string> plan_drain(const Placement& placement,
       std::erase_if(staying, leaves);
       const Seat to = best_taker(draft, part, staying, takers);
       if (to == kNoSeat) {
+        const bool grows = metadata::reserved_row(part.given->id.topic.view()) != nullptr;
         return too_few(part, fmt::format("{} has its replicas on {}, and no other broker is up to "
                                          "take the one of broker {}; end a cordon if there is one, "
                                          "add a broker, or keep fewer replicas: moldau topic alter "
                                          "{} --replication-factor {}",
                                          part.given->id.to_string(), broker_list(draft.ids(before)),
                                          draft.id(from).value(), part.given->id.topic.value(),
-                                         std::max<std::size_t>(takers.size(), 1)));
+                                         std::max<std::size_t>(takers.size(), 1)) +
+                                 (grows ? advice_to_cordon(draft.id(from)) : ""));
       }
       draft.replace(part, from, to, Reason::kDrain);
     }

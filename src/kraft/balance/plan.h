@@ -23,8 +23,7 @@ inline constexpr int kReordersMax = 1000;
 
 // Why a replica moves. The first five are the goals of a rebalance, by priority: replace dead
 // replicas, spread over racks, relieve full disks, even out replicas and their bytes, and even out
-// leaders. Only an operator asks for the last two: draining a broker, and changing a replication
-// factor.
+// leaders. The last two are draining a broker, and changing a replication factor.
 enum class Reason : std::uint8_t { kDead, kRack, kDisk, kReplicas, kLeaders, kDrain, kFactor };
 // Returns "dead", "rack", "disk", "replicas", "leaders", "drain" or "factor". The texts are metric
 // labels, and are frozen.
@@ -79,6 +78,8 @@ struct Settings {
   base::Duration dead_after = base::Duration::max();
   // How long a broker must have been active before it gets replicas.
   base::Duration target_after{};
+  // True to plan only what restores copies: the goal `dead`, and TopicRules::grows_to.
+  bool repairs_only = false;
 };
 
 struct Plan {

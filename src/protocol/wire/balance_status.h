@@ -1,6 +1,7 @@
 // A tagged field of our own: what the active controller's balancing does. It is in BrokerHeartbeat
-// responses, and a broker repeats the last one beside its health in DescribeLogDirs responses. It
-// is absent while balancing is off. Kafka neither sends nor reads it. Pure; any loop.
+// responses, and a broker repeats the last one beside its health in DescribeLogDirs responses.
+// While balancing is off it is present only during a repair. Kafka neither sends nor reads it.
+// Pure; any loop.
 #pragma once
 
 #include <cstdint>
@@ -15,8 +16,8 @@
 namespace moldau::wire {
 
 struct BalanceStatus {
-  // The state is kBlocked exactly when `obstacles` is not empty. Other replica moves may run
-  // meanwhile.
+  // With balancing on, the state is kBlocked exactly when `obstacles` is not empty. Other replica
+  // moves may run meanwhile. A repair without balancing has the state kOff.
   enum class State : std::uint8_t { kOff = 0, kIdle = 1, kMoving = 2, kBlocked = 3 };
   using Obstacle = BalanceObstacle;
 

@@ -99,6 +99,15 @@ AlteredValues altered_values(config::Values values, const Incremental& resource)
   return values;
 }
 
+// No broker has to check this value against its directories, so any broker takes it for another.
+// That lets a drain cordon a broker that is down.
+bool only_cordons_all(const Legacy&) { return false; }
+bool only_cordons_all(const Incremental& resource) {
+  constexpr auto kSet = static_cast<std::int8_t>(AlterOperation::kSet);
+  return resource.configs.size() == 1 && resource.configs.front().name == "cordoned.log.dirs" &&
+         resource.configs.front().config_operation == kSet && resource.configs.front().value == "*";
+}
+
 template <class Resource>
 std::optional<ConfigRefusal> check_broker_change(const ApiContext& shard,
                                                  const Resource& resource) {
@@ -107,6 +116,7 @@ std::optional<ConfigRefusal> check_broker_change(const ApiContext& shard,
     const auto node = parse_node_name(name);
     if (!node) return bad_change("Node id must be an integer, but it is: " + name);
     if (*node != shard.node_id()) {
+      if (only_cordons_all(resource)) return std::nullopt;
       return bad_change("Unexpected broker id, expected " +
                         std::to_string(shard.node_id().value()) + ", but received " + name);
     }

@@ -1,4 +1,5 @@
-// A rebalance as a whole, and its goals 1 to 3: dead replicas, shared racks and full disks.
+// A rebalance as a whole, the growth of partitions, and the goals 1 to 3: dead replicas, shared
+// racks and full disks.
 #include <set>
 #include <tuple>
 
@@ -39,6 +40,15 @@ class Repair {
       for (const Part* part : parts) cancel_if_stuck(*part);
     }
     for (Part* part : parts) rebuild(*part);
+    bool grown = false;
+    for (Part* part : parts) grown = grow(*part) || grown;
+    if (!grown && !draft_.settings().repairs_only) improve(parts);
+    return {.moves = draft_.moves(), .cancels = cancels_, .obstacles = obstacles_.list(draft_)};
+  }
+
+ private:
+  // The goals 2 to 5.
+  void improve(const std::vector<Part*>& parts) {
     for (Part* part : parts) {
       while (spread(*part)) {
       }
@@ -49,10 +59,8 @@ class Repair {
     } else if (!outage_) {
       even_out(draft_, obstacles_);
     }
-    return {.moves = draft_.moves(), .cancels = cancels_, .obstacles = obstacles_.list(draft_)};
   }
 
- private:
   void cancel_if_stuck(const Part& part) {
     const PlacedPartition& given = *part.given;
     if (part.topic->rules->excluded) return;
@@ -61,7 +69,9 @@ class Repair {
       const Seat seat = draft_.seat(target);
       if (in_sync(target) || !holds(part.seats, seat)) continue;
       const bool dead = draft_.is_dead(part, seat);
-      if (!dead && !(reports(seat) && draft_.is_on_full_disk(part, seat))) continue;
+      const bool full =
+          !draft_.settings().repairs_only && reports(seat) && draft_.is_on_full_disk(part, seat);
+      if (!dead && !full) continue;
       const Reason reason = dead ? Reason::kDead : Reason::kDisk;
       // While nothing commits, a new replica outside the ISR may be eligible to lead.
       const bool drops_no_copy = given.can_commit && std::ranges::none_of(given.adding, in_sync);
@@ -116,6 +126,26 @@ class Repair {
       const Hindrance met = move(part, seat, Reason::kDead);
       if (met.cause != Cause::kNone) obstacles_.note(Reason::kDead, met, &part, seat);
     }
+  }
+
+  // Adds the replicas that TopicRules::grows_to asks for. True after a step.
+  bool grow(Part& part) {
+    if (outage_ || part.changed) return false;
+    while (part.seats.size() < part.topic->rules->grows_to &&
+           check_source(draft_, part, Reason::kFactor) == Cause::kNone) {
+      Seats takers;
+      for (Seat to = 0; to < draft_.nodes().size(); ++to) {
+        if (check_add(draft_, part, to) == Cause::kNone) takers.push_back(to);
+      }
+      if (takers.empty()) break;
+      Seats next = part.seats;
+      next.push_back(std::ranges::min(takers, {}, [&](Seat seat) {
+        return std::tuple(draft_.crowd(part, part.seats, seat, kNoSeat),
+                          part.topic->share(seat).replicas, draft_.node(seat).total.replicas);
+      }));
+      draft_.assign(part, std::move(next), Reason::kFactor);
+    }
+    return part.changed;
   }
 
   // True after a step.

@@ -38,6 +38,8 @@ Cause check_target(const Draft& draft, const Part& part, const Node& node, Reaso
   if (!node.given->disks_current) return Cause::kBusy;
   const std::int64_t lacking = part.given->bytes - node.room(goal);
   if (lacking > 0) return lacking > node.leaving_bytes ? Cause::kFull : Cause::kMoving;
+  // The few partitions that grow are short of copies, so they wait for neither of the limits below.
+  if (goal == Reason::kFactor) return Cause::kNone;
   if (node.given->active_for < draft.settings().target_after) return Cause::kBusy;
   if (!draft.settings().one_round) return Cause::kNone;
   const int places = goal <= Reason::kDisk ? kIncomingMax : kIncomingMax / 2;
@@ -145,6 +147,16 @@ Cause check_replace(const Draft& draft, const Part& part, Seat from, Seat to, Re
     return Cause::kNoBroker;
   }
   return check_target(draft, part, draft.node(to), goal);
+}
+
+Cause check_add(const Draft& draft, const Part& part, Seat to) {
+  if (holds(part.seats, to) || draft.is_barred(part, to)) return Cause::kNoBroker;
+  // A rule on racks asks for more of them with each replica, and commits would stop without those.
+  Seats next = part.seats;
+  next.push_back(to);
+  const int shortfall = draft.shortfall(part, next);
+  if (shortfall > 0 && shortfall == draft.shortfall(part, part.seats)) return Cause::kSpread;
+  return check_target(draft, part, draft.node(to), Reason::kFactor);
 }
 
 bool may_reorder(const Draft& draft, const Part& part) {

@@ -39,6 +39,8 @@ struct Hindrance {
 // Returns what keeps the broker `to` from replacing `from` as a replica, or kNone.
 [[nodiscard]] Cause check_replace(const Draft& draft, const Part& part, Seat from, Seat to,
                                   Reason goal);
+// Returns what keeps the broker `to` from getting a further replica of the partition, or kNone.
+[[nodiscard]] Cause check_add(const Draft& draft, const Part& part, Seat to);
 [[nodiscard]] bool may_reorder(const Draft& draft, const Part& part);
 
 class Obstacles {

@@ -258,6 +258,15 @@ bool reports_failed_directory(const wire::BrokerHeartbeatRequest& request,
   });
 }
 
+}  // namespace
+
+bool is_drained(const metadata::Image& image, BrokerId broker) {
+  const auto& stored =
+      image.configs(metadata::ResourceType::kBroker, std::to_string(broker.value()));
+  const auto cordon = stored.find("cordoned.log.dirs");
+  return cordon != stored.end() && cordon->second == "*";
+}
+
 void cordon_directories(const View& view, const BrokerRegistration& broker,
                         const std::optional<std::vector<base::DirectoryId>>& cordoned,
                         std::vector<metadata::Record>& records) {
@@ -286,8 +295,6 @@ void agree_with_broker(const View& view, const RegistrationRequest& request,
     adopt_min_isr(view.settings, image, request, records);
   }
 }
-
-}  // namespace
 
 std::vector<metadata::Record> fence_broker(const View& view, const BrokerRegistration& broker) {
   std::vector<metadata::Record> records;
@@ -335,6 +342,8 @@ Decision<wire::BrokerRegistrationResponse> register_broker(const View& view, con
     agree_with_broker(view, request, decision.records);
     adopt_rack_settings(view.settings, view.image(), request, decision.records);
     record.broker_epoch = base::BrokerEpoch(context.next_offset.value());
+    if (view.version().cordoned_log_dirs() && is_drained(view.image(), id))
+      record.cordoned_log_dirs = record.log_dirs;
   }
   decision.response.broker_epoch = record.broker_epoch;
   // Last, so that a broker whose batch was cut registers again and the rest is done then.
@@ -389,7 +398,9 @@ Decision<wire::BrokerHeartbeatResponse> heartbeat(const View& view,
     take_directories_offline(view, broker, request.offline_log_dirs, decision.records);
   }
   if (view.version().cordoned_log_dirs()) {
-    cordon_directories(view, broker, request.cordoned_log_dirs, decision.records);
+    const bool drained = is_drained(view.image(), broker.id);
+    cordon_directories(view, broker, drained ? broker.log_dirs : request.cordoned_log_dirs,
+                       decision.records);
   }
   decision.response.is_caught_up = caught_up;
   decision.response.is_fenced = next == Liveness::kFenced || next == Liveness::kShutdownNow;

@@ -284,6 +284,11 @@ void add_records(const View& view, const ConfigResource& resource, const Changed
     if (key.ends_with("cleanup.policy") || key.contains("retention.")) {
       view.add_link_notes(records, records.size() - 1);
     }
+    if (resource.type != ResourceType::kBroker || key != kCordonedDirs || value != "*") continue;
+    for (const auto& [id, broker] : view.image().brokers()) {
+      if (std::to_string(id.value()) == resource.name)
+        cordon_directories(view, broker, broker.log_dirs, records);
+    }
   }
 }
 

@@ -122,6 +122,25 @@ TEST_F(ConfigsTest, DirectoriesAreCordonedByWayOfTheirBroker) {
   EXPECT_EQ(alter(4, "1", "cordoned.log.dirs", 1, std::nullopt), "NONE: ");
 }
 
+TEST_F(ConfigsTest, ADrainedBrokerIsCordonedWhileItIsDownAndWhileItStarts) {
+  const auto is_open = [&] {
+    return controller_.image().broker(BrokerId(2))->has_uncordoned_dirs();
+  };
+  start_broker(2);
+  beat(2, true, true);
+  forwarded_ = true;
+  EXPECT_EQ(alter(4, "2", "cordoned.log.dirs", 0, "*"), "NONE: ");
+  EXPECT_FALSE(is_open());
+  now_ = now_ + seconds(60);
+  run_upkeep();
+  cordoned_[2] = {};
+  start_broker(2, 2);
+  EXPECT_FALSE(is_open());
+  EXPECT_EQ(alter(4, "2", "cordoned.log.dirs", 1, std::nullopt), "NONE: ");
+  beat(2);
+  EXPECT_TRUE(is_open());
+}
+
 TEST_F(ConfigsTest, AClusterWideValueCountsForElections) {
   EXPECT_EQ(alter(4, "", "unclean.leader.election.enable", 0, "true"), "NONE: ");
   start_broker(2);

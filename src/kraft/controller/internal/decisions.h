@@ -24,6 +24,13 @@ Decision<wire::BrokerHeartbeatResponse> heartbeat(const View& view,
                                                   const wire::BrokerHeartbeatRequest& request);
 Decision<wire::UnregisterBrokerResponse> unregister_broker(
     const View& view, const wire::UnregisterBrokerRequest& request);
+// Returns whether cordoned.log.dirs=* is stored for the broker. The controller then cordons its
+// directories by itself, since a broker that is down or starting reports no cordon.
+bool is_drained(const metadata::Image& image, base::BrokerId broker);
+// Appends the record that makes `cordoned` the broker's cordoned directories, unless they are.
+void cordon_directories(const View& view, const metadata::BrokerRegistration& broker,
+                        const std::optional<std::vector<base::DirectoryId>>& cordoned,
+                        std::vector<metadata::Record>& records);
 // Records that fence a broker and move what it leads.
 std::vector<metadata::Record> fence_broker(const View& view,
                                            const metadata::BrokerRegistration& broker);

@@ -194,8 +194,9 @@ constexpr Key kNodeRows[] = {
      "changes no topic that exists."},
     {"moldau.balance.enable", Type::kBoolean, "false", any(), Importance::kMedium,
      Update::kClusterWide, kHonoured,
-     "The active controller moves replicas off dead brokers and full disks, and "
-     "spreads them over racks and brokers. Turning it off lets running moves end."},
+     "The active controller moves replicas off full disks, and spreads them over racks and "
+     "brokers. When unset, it only rebuilds dead replicas, and gives internal topics more replicas "
+     "as brokers join. Setting false stops that too. Running moves always end."},
     {"moldau.balance.interval.ms", Type::kInt, "30000", at_least(100), Importance::kLow,
      Update::kClusterWide, kHonoured,
      "The time between two rounds of balancing. A move that ends also starts a round."},
@@ -205,11 +206,12 @@ constexpr Key kNodeRows[] = {
      "that has been offline, for so long."},
     {"moldau.balance.disk.percent", Type::kInt, "80", between(1, 100), Importance::kMedium,
      Update::kClusterWide, kHonoured,
-     "Balancing moves replicas off a data directory whose disk is fuller, and fills none further."},
+     "Balancing moves replicas off a data directory whose disk is fuller, and fills none further. "
+     "When unset while balancing is off, a repair fills a disk up to 95 %."},
     {"moldau.balance.rate", Type::kLong, "50000000", at_least(1), Importance::kMedium,
      Update::kClusterWide, kHonoured,
-     "Bytes a second that a broker copies for its new replicas while balancing is on. Records "
-     "that are written during the copy do not count."},
+     "Bytes a second that a broker copies for its new replicas while balancing is on, or the "
+     "controller repairs. Records that are written during the copy do not count."},
     {"moldau.balance.exclude.topics", Type::kList, "", any(), Importance::kLow,
      Update::kClusterWide, kHonoured,
      "Topics that balancing leaves alone: names, or prefixes that end in *."},
