@@ -295,7 +295,7 @@ inline constexpr auto kRules = std::to_array<Rule>({
      .section = "docs/operating/security.md#set-up-a-new-secured-cluster"},
     {.name = "guard-not-enforced",
      .cover = kByDanger,
-     .meaning = "A setting restricts access in Apache Kafka, and Moldau cannot enforce it.",
+     .meaning = "Apache Kafka or an older release has stored a guard that needs Java.",
      .section = "docs/operating/security.md#settings-that-need-java"},
     {.name = "nodes-not-super-users",
      .cover = kOfFile,
@@ -386,7 +386,7 @@ inline constexpr auto kRules = std::to_array<Rule>({
     // Settings
     {.name = "invalid",
      .cover = kOfFile,
-     .meaning = "A setting has a value with which a node does not start.",
+     .meaning = "A node does not start with a setting, or with a file that it names.",
      .section = "docs/using/cli.md#check-a-cluster-or-a-settings-file"},
     {.name = "unresolved",
      .meaning = "A reference to a variable or a file in server.properties does not resolve.",
