@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/result.h"
+#include "client/credentials.h"
 #include "client/login.h"
 #include "client/provider_fetch.h"
 #include "controller/bootstrap.h"
@@ -494,7 +495,14 @@ LifecycleOptions Broker::lifecycle_options() {
           .lease = &session_lease_,
           .session_timeout = config_.controller.broker_session_timeout,
           .heartbeat_interval = config_.controller.broker_heartbeat_interval,
-          .start_patience = config_.controller.initial_registration_timeout};
+          .start_patience = config_.controller.initial_registration_timeout,
+          .waits_for_token =
+              [this] {
+                return std::ranges::any_of(rt::credential_reports(loops_), [](const auto& report) {
+                  return report.kind == client::kTokenKind &&
+                         security::may_be_temporary(report.failure);
+                });
+              }};
 }
 
 rt::Task<StartResult<void>> Broker::start_broker() {

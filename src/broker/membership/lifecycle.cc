@@ -52,10 +52,12 @@ void Lifecycle::amend(Listeners listeners) {
 
 rt::Task<std::expected<void, std::string>> Lifecycle::reach(LifecycleState state,
                                                             rt::StopToken token) {
+  base::Instant since = session_.last_success();
   while (session_.state() < state) {
     if (token.stop_requested()) co_return std::unexpected("stopped while starting");
     if (session_.ended()) co_return std::unexpected(session_.problem());
-    const base::Instant deadline = session_.last_success() + options_.start_patience;
+    since = options_.waits_for_token() ? loop_->now() : std::max(since, session_.last_success());
+    const base::Instant deadline = since + options_.start_patience;
     if (loop_->now() >= deadline) {
       co_return std::unexpected(
           (session_.problem().empty() ? "the controller does not answer" : session_.problem()) +

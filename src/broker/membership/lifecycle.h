@@ -51,6 +51,9 @@ struct LifecycleOptions {
   base::Duration heartbeat_interval = std::chrono::seconds(2);
   // How long a start goes on without any good answer of the controller.
   base::Duration start_patience = std::chrono::seconds(60);
+  // True while the identity provider that gives this node its token is down. That time does not
+  // count against `start_patience`: the controller has not been asked.
+  std::function<bool()> waits_for_token = [] { return false; };
 };
 
 class Lifecycle {
