@@ -36,7 +36,7 @@ def test_calls_pass_and_refusals_are_a_registrys(folder):
                 (403, "moldau.http.data", {"Host": "rebound.example"}),
                 (415, CONTENT_TYPE, {"Content-Type": "text/plain"}),
                 (413, "bytes", {"Content-Length": str(5 << 20)}),
-                (431, "head", {"X-Large": "x" * 70_000})):
+                (431, "head", {"X-Large": "x" * 140_000})):
             expect_refused(node, status, words, *add, headers=headers)
         expect_refused(node, 405, "only", "PATCH", "/subjects")
         expect_refused(node, 414, "path", "GET", "/subjects/" + "x" * 40_000)

@@ -24,8 +24,8 @@ def url64(data):
 
 
 def new_key(path, kind):
-    option = "rsa_keygen_bits:2048" if kind == "RSA" else "ec_paramgen_curve:P-256"
-    openssl("genpkey", "-algorithm", kind, "-pkeyopt", option, "-out", path)
+    option = {"RSA": "rsa_keygen_bits:2048", "EC": "ec_paramgen_curve:P-256"}.get(kind)
+    openssl("genpkey", "-algorithm", kind, *(["-pkeyopt", option] if option else []), "-out", path)
     return path
 
 
@@ -49,7 +49,7 @@ class Authority:
 
 
 class Signer:
-    """One signing key, "RSA" or "EC"."""
+    """One signing key, "RSA", "EC", "Ed25519" or "Ed448"."""
 
     def __init__(self, folder, name, kind):
         self.name, self.kind = name, kind
@@ -57,19 +57,26 @@ class Signer:
         public = openssl("pkey", "-in", self.key, "-pubout", "-outform", "DER")
         if kind == "RSA":
             self.jwk = {"n": url64(public[-261:-5]), "e": "AQAB"}
-        else:
+        elif kind == "EC":
             self.jwk = {"crv": "P-256", "x": url64(public[-64:-32]), "y": url64(public[-32:])}
-        self.jwk |= {"kty": kind, "kid": name}
+        else:
+            self.jwk = {"kty": "OKP", "crv": kind, "x": url64(public[12:])}
+        self.jwk = {"kty": kind, "kid": name} | self.jwk
 
     def token(self, header=None, **claims):
         """A claim or a field of the header that is None is left out."""
-        header = {"alg": "RS256" if self.kind == "RSA" else "ES256", "kid": self.name,
+        header = {"alg": {"RSA": "RS256", "EC": "ES256"}.get(self.kind, "EdDSA"), "kid": self.name,
                   **(header or {})}
         header = {key: value for key, value in header.items() if value is not None}
         now = int(time.time())
         claims = {"sub": "alice", "iss": ISSUER, "aud": AUDIENCE, "iat": now, "exp": now + 3600,
                   **claims}
         signed = f"{url64(header)}.{url64({k: v for k, v in claims.items() if v is not None})}"
+        if self.kind.startswith("Ed"):
+            content = self.key.with_suffix(".content")  # EdDSA signs no stream.
+            content.write_text(signed)
+            signature = openssl("pkeyutl", "-sign", "-rawin", "-inkey", self.key, "-in", content)
+            return f"{signed}.{url64(signature)}"
         padding = ["-sigopt", "rsa_padding_mode:pss", "-sigopt", "rsa_pss_saltlen:digest"]
         signature = openssl("dgst", "-sha256", "-sign", self.key,
                             *(padding if header["alg"] == "PS256" else []), given=signed.encode())

@@ -382,7 +382,7 @@ def test_every_route_needs_the_login_that_is_configured(place):
     expect(len(routes) > 30, f"only {len(routes)} routes were found")
     routes |= {(method.upper(), path) for path in described for method in described[path]}
     open_to_all = {"/healthz", "/readyz", "/readyz/in-sync", "/{path...}"}
-    large = place.rsa.token(groups=[f"{number:036}" for number in range(1000)])
+    large = place.rsa.token(groups=[f"{number:036}" for number in range(2000)])
     for method, pattern in sorted(routes):
         path = re.sub(r"\{[^}]*\}", "topics", pattern)
         refused = {Visitor(node, headers).status(method, path) for headers in (

@@ -8,6 +8,7 @@ import struct
 import time
 import urllib.error
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 
 from tests.lib.harness import guards
 from tests.lib.messages import frame, sized
@@ -94,7 +95,7 @@ def test_nothing_is_served_before_a_login(place):
     midway = node.connect()
     midway.handshake("PLAIN")
     expect(not midway.is_served(), "after the handshake alone")
-    large = frame("ApiVersions", 0, bytes(70_000))
+    large = frame("ApiVersions", 0, bytes(530_000))
     expect(refusal(node.connect().exchange, large) == "closed", "a large frame")
     for connection in (silent, halfway):
         expect(refusal(connection.receive) == "closed", "the time for a login is over")
@@ -114,16 +115,21 @@ def test_bearer_tokens(place):
     header, claims, signature = rsa.token().split(".")
     by_hmac = f"{url64({'alg': 'HS256', 'kid': 'rsa'})}.{claims}"
     foreign = Signer(place.folder, "foreign", "EC")
-    for token in (
-            f"{url64({'alg': 'none'})}.{claims}.", f"{url64({'alg': 'none'})}.{claims}.{signature}",
-            f"{by_hmac}.{url64(hmac.digest(rsa.jwk['n'].encode(), by_hmac.encode(), 'sha256'))}",
-            f"{header}.{rsa.token(sub='node').split('.')[1]}.{signature}", f"{header}.{claims}.",
-            foreign.token({"kid": "curve"}), rsa.token({"crit": ["b64"]}),
-            rsa.token(exp=now - 60), rsa.token(exp=None), rsa.token(nbf=now + 600),
-            rsa.token(iss="https://other.example"), rsa.token(iss=None), rsa.token(aud="other"),
-            rsa.token(aud=None), rsa.token(sub=None), "nonsense"):
-        told = refusal(node.connect().bearer, token)
-        expect(told == '58: {"status":"invalid_token"}', told)
+    forged = [
+        f"{url64({'alg': 'none'})}.{claims}.", f"{url64({'alg': 'none'})}.{claims}.{signature}",
+        f"{by_hmac}.{url64(hmac.digest(rsa.jwk['n'].encode(), by_hmac.encode(), 'sha256'))}",
+        f"{header}.{rsa.token(sub='node').split('.')[1]}.{signature}", f"{header}.{claims}.",
+        foreign.token({"kid": "curve"}), rsa.token({"crit": ["b64"]}),
+        rsa.token(exp=now - 60), rsa.token(exp=None), rsa.token(nbf=now + 600),
+        rsa.token(iss="https://other.example"), rsa.token(iss=None), rsa.token(aud="other"),
+        rsa.token(aud=None), rsa.token(sub=None), "nonsense", *[foreign.token()] * 10]
+    fetches, began = place.provider.key_fetches, time.monotonic()
+    # Together, because one that a new key could explain waits for the next fetch.
+    with ThreadPoolExecutor(len(forged)) as clients:
+        for told in clients.map(lambda token: refusal(node.connect().bearer, token), forged):
+            expect(told == '58: {"status":"invalid_token"}', told)
+    expect(place.provider.key_fetches - fetches <= 1 + (time.monotonic() - began) / 5,
+           "unknown keys do not flood the provider")
     stubborn = node.connect()
     stubborn.handshake("OAUTHBEARER")
     stubborn.say("n,,\x01auth=Bearer nonsense\x01\x01")
@@ -131,12 +137,7 @@ def test_bearer_tokens(place):
 
     rotated = Signer(place.folder, "rotated", "EC")
     place.provider.signers.append(rotated)
-    expect(node.connect().bearer(rotated.token()).is_served(), "a new key is fetched")
-    fetches, began, unknown = place.provider.key_fetches, time.monotonic(), foreign.token()
-    for _ in range(10):
-        refusal(node.connect().bearer, unknown)
-    expect(place.provider.key_fetches - fetches <= 1 + (time.monotonic() - began) / 5,
-           "unknown keys do not flood the provider")
+    expect(node.connect().bearer(rotated.token()).is_served(), "a new key just after a fetch")
     stop_without_secrets(node, *(token.split(".")[2] for token in good))
 
 

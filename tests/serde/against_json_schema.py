@@ -79,6 +79,39 @@ def some_schema(pick, depth=0):
     return schema
 
 
+def some_closed_schema(pick, depth=0):
+    """Of draft 2020-12, where unevaluatedProperties and unevaluatedItems meet other subschemas."""
+    def inner():
+        return some_closed_schema(pick, depth + 1)
+
+    def leaf():
+        return pick.choice([True, {}, {}, False, {"type": "integer"}, {"type": "string"}])
+
+    makers = [
+        lambda: {"properties": {name: leaf() for name in pick.sample(NAMES, 2)}},
+        lambda: {"properties": {pick.choice(NAMES): leaf()}, "required": [pick.choice(NAMES)]},
+        lambda: {"patternProperties": {pick.choice(["^a", "b"]): leaf()}},
+        lambda: {"prefixItems": [leaf() for _ in range(pick.randint(1, 2))]},
+        lambda: {pick.choice(["additionalProperties", "items", "contains"]): leaf()},
+    ]
+    if depth < 2:
+        makers += [
+            lambda: {pick.choice(["allOf", "anyOf", "oneOf"]): [inner(), inner()]},
+            lambda: {pick.choice(["allOf", "anyOf"]): [inner(), inner()]},
+            lambda: {"if": inner(), pick.choice(["then", "else"]): inner()},
+            lambda: {"dependentSchemas": {pick.choice(NAMES): inner()}},
+            lambda: {"properties": {pick.choice(NAMES): inner()}},
+            lambda: {"not": inner()},
+        ]
+    schema = {}
+    for _ in range(pick.randint(1, 3)):
+        schema |= pick.choice(makers)()
+    if depth == 0 or pick.random() < 0.2:
+        schema |= {"unevaluatedProperties": pick.choice([False, leaf()]),
+                   "unevaluatedItems": pick.choice([False, leaf()])}
+    return schema
+
+
 def some_pattern(pick, depth=0):
     def term():
         shape = pick.randrange(8 if depth < 2 else 5)
@@ -99,14 +132,14 @@ def subschemas(schema):
         return
     yield schema
     for key, value in schema.items():
-        table = key in ("properties", "patternProperties", "dependencies")
+        table = key in ("properties", "patternProperties", "dependencies", "dependentSchemas")
         for inner in value.values() if table else value if isinstance(value, list) else [value]:
             yield from subschemas(inner)
 
 
 def changed(pick, schema):
     schema = copy.deepcopy(schema)
-    place = pick.choice(list(subschemas(schema)))
+    place = pick.choice([one for one in subschemas(schema) if one])
     key = pick.choice(list(place))
     change = pick.randrange(4)
     if change == 0 and key in ("allOf", "anyOf", "oneOf"):
@@ -177,9 +210,9 @@ class AgainstJsonSchema(driver.DriverTest):
         pick = random.Random(0)
         values = SCALARS + [some_value(pick) for _ in range(150)]
         compatible = 0
-        for seed in range(driver.SEEDS):
+        for seed in range(2 * driver.SEEDS):
             pick = random.Random(seed)
-            old = some_schema(pick)
+            old = (some_schema if seed < driver.SEEDS else some_closed_schema)(pick)
             new = changed(pick, old)
             accepted = [self.verdicts(schema, values) for schema in (old, new)]
             for reader, writer in ((0, 1), (1, 0)):
@@ -191,10 +224,20 @@ class AgainstJsonSchema(driver.DriverTest):
                 self.assertEqual(lost, [], (seed, reader, old, new))
         self.assertGreater(compatible, driver.SEEDS)
 
-    def test_a_new_description_is_compatible(self):
+    def test_a_new_anchor_is_compatible(self):
+        """An annotation would be left out before the comparison."""
         for seed in range(4 * driver.SEEDS):
             schema = some_schema(random.Random(seed))
-            response = self.ask({**schema, "description": "new"}, writer=schema)
+            response = self.ask({**schema, "$anchor": "new"}, writer=schema)
+            self.assertEqual(response["differences"], [], (seed, schema))
+
+    def test_a_new_description_is_compatible(self):
+        for seed in range(driver.SEEDS):
+            schema = some_closed_schema(random.Random(seed))
+            described = copy.deepcopy(schema)
+            for place in list(subschemas(described)):
+                place["description"] = "new"
+            response = self.ask(described, writer=schema)
             self.assertEqual(response["differences"], [], (seed, schema))
 
 
