@@ -350,19 +350,14 @@ def test_references_are_resolved_or_refused(place):
 
 
 @guards("access")
-def test_a_guard_that_needs_java_is_an_error_and_a_danger(place):
-    own = "create.topic.policy.class.name"
-    stored = "listener.name.open.principal.builder.class"
-    node = place.started("guards", [f"{own}=com.example.Policy"])
-    moldau("config", "set", "broker", "1", f"{stored}=com.example.Names", "-b", node.open)
-    found = json.loads(subprocess.run([MOLDAU, "check", "--json", "-b", node.open], check=False,
-                                      capture_output=True).stdout)
-    dangers = {each["what"].split()[0] for each in found
-               if (each["rule"], each["gravity"]) == ("guard-not-enforced", "danger")}
-    expect(dangers == {own, stored}, found)
+def test_a_guard_that_cannot_work_is_refused_as_a_change(place):
+    node = place.started("guards")
+    for setting, why in (("principal.builder.class=com.example.Names", "loads no Java"),
+                         ("ssl.client.aut=required", "would guard nothing")):
+        said = moldau("config", "set", "broker", "1", f"listener.name.open.{setting}",
+                      "-b", node.open, status=1)
+        expect(why in said, said)
     node.stop()
-    for key in (own, stored):
-        expect(re.search(f"ERROR .*{key}", node.log.read_text()), f"no error names {key}")
 
 
 def routes_in_the_sources():
