@@ -136,11 +136,11 @@ TEST(Mistakes, WhatIsStoredAlreadyStopsNothing) {
 
 TEST(Mistakes, Paths) {
   for (const char* odd : {"/data # the big disk", "/data\t#", "\"/data", "/data'", "/a/\"b\"", "~",
-                          "~ann/data", "/home/~/data", "$HOME/data", "/data\u00a0"}) {
+                          "~ann/data", "/srv/~/data", "$HOME/data", "/data\u00a0"}) {
     EXPECT_TRUE(path_mistake(odd)) << odd;
     EXPECT_FALSE(setting_mistake("log.dirs", odd)) << odd;
   }
-  for (const char* sound : {"/srv/my data#1", "/home/o'brien/data", "/PROGRA~1", "donn\u00e9es"}) {
+  for (const char* sound : {"/srv/my data#1", "/srv/o'brien/data", "/PROGRA~1", "donn\u00e9es"}) {
     EXPECT_FALSE(path_mistake(sound)) << sound;
   }
 }
