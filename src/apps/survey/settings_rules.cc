@@ -307,14 +307,6 @@ void odd_retention(const NodeSettings& node, Findings& found) {
          deleting_fix(kSooner, setting_fix(node, line("log.segment.bytes", segment)),
                       "retention.bytes=-1"));
   }
-  const std::int64_t offsets = node.config.offsets.retention.count();
-  if (offsets < time || (time < 0 && offsets < 24 * kHourMs)) {
-    note(Gravity::kNote, "offsets-before-records",
-         "a group that is empty for " + milliseconds(offsets) + " loses its committed offsets",
-         "offsets.retention.minutes is shorter than the retention of records.",
-         setting_fix(node,
-                     line("offsets.retention.minutes", std::max(time, 7 * 24 * kHourMs) / 60'000)));
-  }
 }
 
 void large_messages(const NodeSettings& node, Findings& found) {

@@ -67,7 +67,6 @@ constexpr Case kCases[] = {
     {"log.retention.ms=60000", "short-retention", Gravity::kWarning},
     {"log.retention.ms=86400000", "late-retention", Gravity::kNote},
     {"log.retention.bytes=1000000", "retention-below-segment", Gravity::kNote},
-    {"offsets.retention.minutes=60", "offsets-before-records", Gravity::kNote},
     {"message.max.bytes=200000000", "message-above-request", Gravity::kDanger},
     {"message.max.bytes=20000000", "large-messages", Gravity::kNote},
     {"socket.send.buffer.bytes=102400", "small-socket-buffer", Gravity::kNote},

@@ -30,8 +30,8 @@ final class Compacted {
   private Compacted() {}
 
   /**
-   * Not compacted before all is written: some records have no key. Gives for each topic where the
-   * random log ends, and where the log ends.
+   * Not compacted before all is written. Gives for each topic where the random log ends, and where
+   * the log ends.
    */
   static void fill(String bootstrap, long seed, Path ends) throws Exception {
     try (Admin admin = Admin.create(Settings.common(bootstrap))) {

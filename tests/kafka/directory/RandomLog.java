@@ -88,7 +88,7 @@ final class RandomLog implements AutoCloseable {
     String value = random.ints(random.nextInt(VALUE_BYTES_MAX), 'a', 'z' + 1).collect(
         StringBuilder::new, StringBuilder::appendCodePoint, StringBuilder::append).toString();
     ProducerRecord<String, String> record = new ProducerRecord<>(topic, 0,
-        BEGINNING + random.nextInt(1_000_000), kind == 0 ? null : key, kind < 6 ? null : value);
+        BEGINNING + random.nextInt(1_000_000), key, kind < 6 ? null : value);
     if (kind == 7) record.headers().add("header", new byte[] {(byte) kind}).add("none", null);
     return record;
   }
@@ -98,7 +98,6 @@ final class RandomLog implements AutoCloseable {
     sent.clear();
   }
 
-  /** Some records have no key: the topic must not be compacted yet. */
   void write() throws Exception {
     for (String codec : CODECS) hands.add(new Hand(codec, true, null));
     hands.add(new Hand("none", false, null));

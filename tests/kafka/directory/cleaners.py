@@ -6,7 +6,8 @@ usage: cleaners.py MOLDAU KAFKA_HOME LOG_FOLDER [--seed N]     closes with `N pa
 Apache Kafka writes the log (RandomLog.java) and does not compact it. Then each of the two goes on
 with a copy of the directory: a first run, and a second one, in which tombstones and markers go if
 their time is over. After each, all that consumers get is compared, and at the end the batches as
-well, whose headers carry what producers, transactions and later runs need.
+well, whose headers carry what producers, transactions and later runs need. Between the two, Moldau
+makes a run of its own for the tombstones that have expired. Kafka gets a third one to match that.
 """
 
 import argparse
@@ -43,13 +44,16 @@ class Log:
     def __init__(self, place, client, random_ends):
         self.place, self.client, self.random_ends = place, client, random_ends
 
-    def wait_until_cleaned(self, ends):
+    def cleaned_upto(self):
         """By the checkpoint that both write."""
         path = self.place.data / "cleaner-offset-checkpoint"
+        found = re.findall(r"^(\S+) 0 (\d+)$", path.read_text() if path.exists() else "", re.M)
+        return {topic: int(offset) for topic, offset in found}
+
+    def wait_until_cleaned(self, ends):
         until = time.monotonic() + WAIT_SECONDS_MAX
         while True:
-            found = re.findall(r"^(\S+) 0 (\d+)$", path.read_text() if path.exists() else "", re.M)
-            upto = {topic: int(offset) for topic, offset in found}
+            upto = self.cleaned_upto()
             if all(upto.get(topic, 0) >= end for topic, end in ends.items()):
                 return
             if time.monotonic() > until:
@@ -61,6 +65,18 @@ class Log:
         path = self.place.folder / f"{self.place.starts}.seen"
         self.client.ask(self.place, "read", to=str(path))
         return path.read_text(encoding="utf-8").splitlines()
+
+    def seen_once_purged(self):
+        until = time.monotonic() + WAIT_SECONDS_MAX
+        while any(map(is_expired_tombstone, lines := self.seen())):
+            if time.monotonic() > until:
+                raise Failure(f"{self.place.who} keeps tombstones whose time is over")
+        return lines
+
+    def compact_once_more(self):
+        upto = self.cleaned_upto()
+        self.client.ask(self.place, "push")
+        self.wait_until_cleaned({topic: upto[topic] + 1 for topic in self.random_ends})
 
     def batches(self):
         """Of the random part, once the node is stopped. When the segments of deleted records go,
@@ -82,6 +98,10 @@ class Log:
                     if batch.base_offset < end:
                         lines.append(f"{topic} {batch.base_offset} {batch.codec} {header}")
         return lines[::-1]
+
+
+def is_expired_tombstone(line):
+    return line.endswith(" null") and not line.startswith("kept-log ")
 
 
 def compare(what, kafka, moldau):
@@ -127,10 +147,13 @@ def twice_compacted(moldau, client, home, logs, seed):
             shutil.copytree(saved, place.data)
             start(place, who, ON, common)
             log.wait_until_cleaned(random_ends)
-            first = log.seen()
+            first = log.seen_once_purged() if who == "moldau" else [
+                line for line in log.seen() if not is_expired_tombstone(line)]
             client.ask(place, "push")
             log.wait_until_cleaned(first_ends)
             second = log.seen()
+            if who == "kafka":
+                log.compact_once_more()
             place.stop()
             found.append((first, second, log.batches()))
         for what, kafka, ours in zip(("after a run", "after two", "batches"), *found):

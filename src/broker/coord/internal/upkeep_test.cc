@@ -30,6 +30,28 @@ TEST_F(Expiration, ASimpleGroupLosesWhatIsOldAndGoesWithTheLast) {
   EXPECT_EQ(coordinator_->metrics().groups, 0u);
 }
 
+TEST_F(Expiration, ATopicLengthensTheRetentionAndNeverShortensIt) {
+  base::Milliseconds64 of_last = base::Milliseconds64::max();
+  settings_.longer_retention = [&](const metadata::Image&, std::string_view topic) {
+    if (topic == "t") return of_last;
+    return base::Milliseconds64(topic == "a" ? hours(1) : hours(48));
+  };
+  fail_over();
+  for (const char* topic : {"a", "b", "t"}) commit_offset("", -1, 1, topic);
+  advance(hours(23));
+  EXPECT_EQ(offset("a"), 1);
+  advance(hours(24));
+  EXPECT_EQ(offset("a"), -1);
+  EXPECT_EQ(offset("b"), 1);
+  advance(hours(2));
+  EXPECT_EQ(offset("b"), -1);
+  EXPECT_EQ(offset("t"), 1);
+  of_last = hours(30);  // The node's memory has become short.
+  coordinator_->sweep(Sweep::kExpired);
+  advance(seconds(0));
+  EXPECT_EQ(state(), "Dead");
+}
+
 TEST_F(Expiration, AnEmptyGroupKeepsAllFromWhenItBecameSo) {
   const auto ids = stable_group(1, {.session_ms = 1'800'000});
   commit_offset(ids[0], 1, 5);
@@ -222,6 +244,8 @@ TEST_F(MakingWay, TakesOnlyGroupsThatHoldNothing) {
   coordinator_->sweep(Sweep::kFinishedGroups);
   advance(seconds(0));
   EXPECT_EQ(state(), "Dead");
+  coordinator_->sweep(Sweep::kExpired);
+  advance(seconds(0));
   EXPECT_EQ(state("busy"), "Stable");
   EXPECT_EQ(offset("t", "resting"), 5);
   const Token token = join({.group = "coming", .member_id = id});

@@ -35,7 +35,9 @@ constexpr Key kGroupRows[] = {
     {"offset.metadata.max.bytes", Type::kInt, "4096", any(), Importance::kHigh, Update::kReadOnly,
      kHonoured, "Largest note beside a committed offset."},
     {"offsets.retention.minutes", Type::kInt, "10080", at_least(1), Importance::kHigh,
-     Update::kReadOnly, kHonoured, "How long offsets of an empty group are kept."},
+     Update::kReadOnly, kHonoured,
+     "How long offsets of an empty group are kept. While it is not set, they stay as long as their "
+     "topic keeps records, if that is longer and the node has room."},
     {"offsets.retention.check.interval.ms", Type::kLong, "600000", at_least(1), Importance::kHigh,
      Update::kReadOnly, kHonoured, "How often old offsets are looked for."},
     {"group.min.session.timeout.ms", Type::kInt, "6000", any(), Importance::kMedium,

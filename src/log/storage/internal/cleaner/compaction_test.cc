@@ -13,7 +13,7 @@ namespace moldau::storage::internal {
 namespace {
 
 struct Written {
-  std::string key;
+  std::optional<std::string> key;
   std::optional<std::string> value;
 };
 
@@ -33,12 +33,11 @@ class LogBytes {
                                   .base_sequence = options.sequence,
                                   .transactional = options.transactional});
     for (const Written& record : records) {
+      std::optional<base::Bytes> key;
+      if (record.key.has_value()) key = base::as_bytes(*record.key);
       std::optional<base::Bytes> value;
       if (record.value.has_value()) value = base::as_bytes(*record.value);
-      EXPECT_TRUE(builder
-                      .add({.timestamp = base::Timestamp(1'000),
-                            .key = base::as_bytes(record.key),
-                            .value = value})
+      EXPECT_TRUE(builder.add({.timestamp = base::Timestamp(1'000), .key = key, .value = value})
                       .has_value());
     }
     return append(*builder.finish(contexts_));
@@ -107,6 +106,16 @@ TEST(Compaction, KeepsTheNewestRecordOfEachKey) {
   LogBytes log;
   log.add({{"a", "1"}, {"b", "1"}}).add({{"a", "2"}}).add({{"b", "2"}, {"c", "1"}});
   EXPECT_EQ(records_in(compact(log.bytes(), rules_at(2'000))), "2:a=2 3:b=2 4:c=1 ");
+}
+
+TEST(Compaction, KeepsRecordsWithoutAKey) {
+  LogBytes log;
+  log.add({{std::nullopt, "1"}, {"a", "1"}, {std::nullopt, std::nullopt}});
+  log.add({{std::nullopt, "2"}, {"", std::nullopt}, {"a", "2"}});
+  const CleanedBatches first = compact(log.bytes(), rules_at(2'000));
+  EXPECT_EQ(records_in(first), "0:=1 2: 3:=2 4: 5:a=2 ");
+  // Only the record with an empty key is a tombstone.
+  EXPECT_EQ(records_in(compact(first.bytes, rules_at(9'000))), "0:=1 2: 3:=2 5:a=2 ");
 }
 
 TEST(Compaction, LeavesWhatTheMapDoesNotReach) {
