@@ -37,12 +37,12 @@ def records_when_fewer(place, topic, count):
 def compact_own_topics(journey):
     """Apache Kafka runs, before and after. It rolls their segments and leaves them dirty."""
     place = journey.place
-    configure(place, "segment.ms=1", "min.cleanable.dirty.ratio=1", "cleanup.policy=compact")
+    configure(place, "segment.ms=1", "min.compaction.lag.ms=86400000", "cleanup.policy=compact")
     journey.write()
     place.stop()
     journey.start("moldau")
     before = {topic: records(place, topic) for topic in TOPICS}
-    configure(place, "min.cleanable.dirty.ratio=0")
+    configure(place, "min.cleanable.dirty.ratio=0", "min.compaction.lag.ms=0")
     # The updates of a share partition have one key, so that topic ignores the stored policy.
     updates = before.pop("__share_group_state")
     for topic, dirty in before.items():
