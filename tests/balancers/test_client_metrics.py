@@ -153,6 +153,8 @@ def test_only_a_subscription_opens_the_topic(folder):
         found = [(each["principal"], each["value"]) for each in records(cluster)]
         expect(found == [("User:ann", "first"), ("User:ann", "last")], f"{found}")
         expect(pushes(cluster[1], "refused") == 4, "the refusals are not counted")
+        described = json.loads(cluster.run("topic", "describe", TOPIC, "--json").stdout)[0]
+        expect(described["configs"] == {"retention.bytes": str(1 << 30)}, f"{described}")
 
         cluster.set_on_all_brokers("client-metrics", "s", "match", "client_id=(?!x).*")
         cluster.wait("check names the pattern", lambda: "RE2" in findings(cluster))

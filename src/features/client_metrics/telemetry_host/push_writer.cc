@@ -22,6 +22,8 @@ constexpr base::Milliseconds32 kPushWriteTimeout{10'000};
 constexpr base::Duration kPushRetryPause = std::chrono::milliseconds(250);
 constexpr base::Duration kPushFlushTime = std::chrono::seconds(2);
 constexpr std::size_t kPushBatchBytes = std::size_t{1} << 20;
+// A push needs no ACL and counts for no quota of bytes, so only retention bounds the topic.
+constexpr std::int64_t kPushPartitionBytesMax = std::int64_t{1} << 30;
 
 std::size_t queued_bytes_max(const config::BrokerConfig& config) {
   const std::int64_t share =
@@ -119,6 +121,9 @@ rt::Task<> PushWriter::create_topic() {
   topic.name = topic_;
   topic.num_partitions = -1;
   topic.replication_factor = -1;
+  auto& bound = topic.configs.emplace_back();
+  bound.name = "retention.bytes";
+  bound.value = std::to_string(kPushPartitionBytesMax);
   const auto response =
       co_await broker_->controller_channel().call<wire::CreateTopicsResponse>(std::move(request));
   std::string why = "this broker does not know the topic yet";
