@@ -105,7 +105,7 @@ void add_continuous_options(CLI::App& command, SqlOptions& options) {
   into->needs(group)->excludes("--json")->excludes("--csv")->type_name("TOPIC");
   group->needs(into);
   command.add_option("--from", options.from,
-                     "Where the first table begins unless the group has offsets: beginning (the "
+                     "Where the first table begins if the group is new to it: beginning (the "
                      "default), end, an offset, -N, @MILLISECONDS, an ISO time or one like -1h");
   command
       .add_option("--dead-letter", options.dead_letter,

@@ -65,6 +65,12 @@ class SqlScreen final : public sql::Observer {
     clear_progress();
   }
 
+  // Drops the rows that are not printed yet.
+  void discard() {
+    text_.reset();
+    out_.clear();
+  }
+
   void notice(const std::string& text) override {
     clear_progress();
     print_error(text);
@@ -160,15 +166,14 @@ sql::Result<void> write_into_topic(sql::BlockingClient& client, sql::Source& sou
   }
   sql::Result<void> done = sql::enrich(client, source, screen, query, options, screen.committed);
   if (!quiet && (done || screen.committed.read > 0)) screen.notice(screen.summary());
-  if (screen.committed.dead > 0 && screen.committed.written == 0) {
-    screen.notice(
-        "warning: the query has written nothing but dead letters, so it is probably wrong; "
-        "group " +
-        options.group.value() +
-        " has passed those records, so after a correction "
-        "move it back with `moldau group reset`");
-  }
-  return done;
+  if (screen.committed.dead == 0 || screen.committed.written > 0) return done;
+  if (!done && done.error().kind != sql::ErrorKind::kCancelled) screen.notice(done.error().message);
+  return sql::fail(sql::ErrorKind::kFailed,
+                   "the query has written nothing but dead letters; their header moldau.error says "
+                   "why. Group " +
+                       options.group.value() +
+                       " has passed those records, so after a correction move it back with `moldau "
+                       "group reset`");
 }
 
 sql::Result<void> execute_sql(sql::BlockingClient& client, SqlScreen& screen, const SqlPlan& plan,
@@ -203,6 +208,7 @@ int run_sql_statement(rt::Loop& loop, const SqlPlan& plan, std::string_view text
   sql::BlockingClient client(loop, plan.cluster, sql_cancel);
   SqlScreen screen(client, plan);
   const sql::Result<void> done = execute_sql(client, screen, plan, text);
+  if (!done && done.error().kind == sql::ErrorKind::kMistake && !plan.follow) screen.discard();
   screen.finish(nullptr);
   if (const int error = screen.write_error(); error != 0) {
     // A reader that has had enough is no news.

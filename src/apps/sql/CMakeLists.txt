@@ -3,6 +3,7 @@ add_module(sql DEPS base pattern config rt wire record serde client schema_clien
 add_fuzzer(sql_json_field_fuzz
   SOURCES internal/json_field_fuzz.cc internal/json_field.cc internal/json_tables.cc
           internal/json_edit.cc internal/json_walk.cc internal/functions.cc internal/database.cc
+          internal/edited_paths.cc
           internal/typed.cc internal/comparisons.cc internal/terms.cc internal/digits.cc
           internal/instant.cc internal/counted_time.cc row.cc
           ${PROJECT_SOURCE_DIR}/src/protocol/serde/framing.cc

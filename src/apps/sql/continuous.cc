@@ -6,6 +6,7 @@
 #include <fmt/core.h>
 
 #include "base/result.h"
+#include "client/group_admin.h"
 #include "sql/inherited_rule.h"
 #include "sql/internal/transactor.h"
 
@@ -85,7 +86,8 @@ class Enrichment {
                                            " is compacted, and would drop records; name another");
       }
     }
-    first_offsets_ = TRY(offsets_of(*source_, query_->stream(), options_->from));
+    const client::StartAt from = TRY(start_without_offset());
+    first_offsets_ = TRY(offsets_of(*source_, query_->stream(), from));
     ends_ = TRY(source_->ends(query_->stream()));
     std::string said;
     for (;;) {
@@ -105,6 +107,20 @@ class Enrichment {
   }
 
  private:
+  // --from is for a group that is new to the stream. For any other, a partition without an offset
+  // was added since, and all of its records are unread. This is asked before the group is joined:
+  // processes that start together then agree.
+  Result<client::StartAt> start_without_offset() {
+    if (options_->from.kind == StartKind::kEarliest) return options_->from;
+    client::GroupAdmin admin(*client_->cluster());
+    const auto is_of_stream = [this](const client::CommittedOffset& one) {
+      return one.partition.topic == query_->stream();
+    };
+    const auto offsets = TRY(client_->call(admin.committed(options_->group)));
+    if (std::ranges::none_of(offsets, is_of_stream)) return options_->from;
+    return client::StartAt{.kind = StartKind::kEarliest};
+  }
+
   Result<void> check_rule_if_due() {
     if (client_->ticks() < rule_due_) return {};
     std::vector<base::TopicName> outputs{options_->into};
@@ -172,9 +188,9 @@ class Enrichment {
   Result<void> add_rows_of(const Row& row) {
     // Later, a record with a schema is a stray one in a topic of JSON.
     const bool first = row.record.value && std::exchange(untried_, false);
-    if (first) query_->expect_decoding(options_->dead_letter.has_value());
+    if (first) query_->suspect_query(options_->dead_letter.has_value());
     Result<void> made = output_->add_rows_of(row);
-    if (first) query_->expect_decoding(false);
+    if (first) query_->suspect_query(false);
     untried_ = untried_ || (!made && made.error().kind == ErrorKind::kQuery && first);
     if (made || made.error().kind != ErrorKind::kRecord) return made;
     if (client_->ticks() < settings_due_) return made;

@@ -22,7 +22,7 @@ struct EnrichmentOptions {
   base::GroupId group;
   base::TopicName into;
   std::optional<base::TopicName> dead_letter;         // without it a record that fails ends the run
-  client::StartAt from;                               // of partitions where the group has no offset
+  client::StartAt from;                               // if the group is new to the stream
   bool follow = false;                                // else up to the stream's ends at the start
   schema_client::Registry* other_registry = nullptr;  // than that of the cluster
   record::Compression compression;

@@ -12,6 +12,7 @@ enum class ErrorKind : std::uint8_t {
   kQuery,      // its text or its options are wrong
   kRecord,     // it cannot be computed for some record; for others it may
   kTransient,  // the cluster's, and another attempt may succeed
+  kMistake,    // its result would be wrong for these records
   kFailed,
   kCancelled,
 };

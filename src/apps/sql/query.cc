@@ -100,11 +100,13 @@ struct Query::State {
   Result<void> check_one_query(std::string_view sql);
   Result<void> review(std::string_view body, const Result<Tree>& tree);
   void expect_paths_of(const Expr& expr);
+  void expect_patch(const Expr& patch, const std::string& parent);
   void plan_decoding(serde::Reading reading);
   Result<internal::Rewritten> rewritten(const Result<Tree>& tree);
   std::string made_exact(std::string_view body, const Result<Tree>& tree);
   Result<std::string> with_indexes(std::string_view body, const Result<Tree>& tree);
   void give_warnings(bool at_end);
+  Result<void> judge(internal::Judged judged);
   Result<void> compile(std::string_view sql);
   Result<void> add_missing(const std::string& name, std::string_view sql);
   Result<void> add_table(const base::TopicName& topic, bool latest);
@@ -130,7 +132,7 @@ struct Query::State {
   internal::Statement statement;
   std::vector<std::string> warnings;  // about the text alone; they come with the first row
   bool stepped = false;
-  bool expects_decoding = false;
+  bool suspects_query = false;
   internal::OwnErrors own_errors;
   std::vector<ColumnForm> forms;
   std::vector<std::string> columns;
@@ -258,10 +260,7 @@ Result<void> Query::State::compile(std::string_view sql) {
       sqlite3_db_config(database.get(), SQLITE_DBCONFIG_DQS_DML, 1, nullptr);
       std::string name = error.message.substr(kNoSuchColumn.size());
       if (name.starts_with('"')) name = name.substr(1, name.rfind('"') - 1);
-      warnings.push_back(
-          fmt::format("\"{0}\" is no column, and counts as the text '{0}'; a field of "
-                      "JSON is value ->> '{0}'",
-                      name));
+      warnings.push_back(internal::quoted_name_advice(name));
       continue;
     }
     if (!error.message.starts_with(kNoSuchTable)) {
@@ -297,6 +296,7 @@ Result<void> Query::State::open() {
   TRY(internal::install_time_functions(functions));
   TRY(internal::install_statistics(functions));
   TRY(internal::install_distinct_lists(functions));
+  TRY(internal::install_single_value(functions));
   return internal::execute(database.get(), "ATTACH ':memory:' AS latest");
 }
 
@@ -314,17 +314,33 @@ Result<void> Query::State::check_one_query(std::string_view sql) {
   return {};
 }
 
-void Query::State::expect_paths_of(const Expr& expr) {
-  if (expr.is(Expr::Kind::kCall, {"json_patch"}) && expr.operands.size() == 2) {
-    const Expr& patch = expr.operands[1]->unbracketed();
-    if (patch.is_string()) fields.expect_removed_by(patch.word);
+// As far as the query spells out the names in the patch.
+void Query::State::expect_patch(const Expr& patch, const std::string& parent) {
+  const std::vector<const Expr*>& operands = patch.operands;
+  if (patch.is(Expr::Kind::kCall, {"json_object"})) {
+    for (std::size_t i = 0; i + 1 < operands.size(); i += 2) {
+      if (!operands[i]->is_string()) continue;
+      expect_patch(operands[i + 1]->unbracketed(),
+                   internal::path_of_member(parent, operands[i]->word));
+    }
+    return;
   }
-  // These ask whether a field is there, or add it.
+  const bool is_json = patch.is(Expr::Kind::kCall, {"json"}) && operands.size() == 1;
+  const Expr& text = is_json ? operands[0]->unbracketed() : patch;
+  if (text.is_string() && (is_json || parent == "$"))
+    return fields.expect_patch(internal::json_text_in(text.word), parent);
+  fields.expect_edit(parent, {.may_add = patch.kind != Expr::Kind::kNull, .of_patch = true});
+}
+
+void Query::State::expect_paths_of(const Expr& expr) {
+  if (expr.is(Expr::Kind::kCall, {"json_patch"}) && expr.operands.size() == 2)
+    expect_patch(expr.operands[1]->unbracketed(), "$");
+  // These ask whether a field is there, or only add it.
   if (expr.is(Expr::Kind::kCall, {"json_type", "json_insert"})) return;
   for (const Expr* path : expr.json_paths()) {
     if (!path->is_string()) continue;
-    if (expr.word == "json_set") {
-      fields.expect_unless_new(path->word);
+    if (expr.is(Expr::Kind::kCall, {"json_set", "json_replace", "json_remove"})) {
+      fields.expect_edit(path->word, {.may_add = expr.word == "json_set"});
     } else {
       fields.expect(path->word);
     }
@@ -356,8 +372,10 @@ Result<void> Query::State::review(std::string_view body, const Result<Tree>& tre
   serde::Reading reading = internal::reading_for(*tree);
   decoding.read_by(reading);
   if (std::ranges::any_of(tree->expressions, decodes)) plan_decoding(std::move(reading));
-  std::ranges::move(internal::warnings_about(*tree, context.continuous),
-                    std::back_inserter(warnings));
+  std::ranges::move(internal::warnings_about(*tree), std::back_inserter(warnings));
+  if (auto mistake = internal::mistake_in(*tree))
+    functions.reject(internal::Blame::kQuery, *std::move(mistake));
+  functions.expects_no_times = internal::tests_for_no_time(*tree);
   tables.narrowing = narrowing_for(*tree);
   own_errors = internal::OwnErrors(*tree);
   for (const Expr& expr : tree->expressions) expect_paths_of(expr);
@@ -366,7 +384,8 @@ Result<void> Query::State::review(std::string_view body, const Result<Tree>& tre
 
 Result<internal::Rewritten> Query::State::rewritten(const Result<Tree>& tree) {
   if (!tree) return std::unexpected(tree.error());
-  internal::Rewritten found = TRY(internal::rewrite_query(*tree, topics, comparisons));
+  internal::Rewritten found =
+      TRY(internal::rewrite_query(*tree, topics, comparisons, context.continuous));
   TRY(internal::prepare(database.get(), "EXPLAIN QUERY PLAN " + found.sql));
   return found;
 }
@@ -378,10 +397,12 @@ std::string Query::State::made_exact(std::string_view body, const Result<Tree>& 
   if (found) {
     if (sqlite3_stmt_isexplain(statement.get()) == 0) loose = std::move(found->loose);
     forms = std::move(found->forms);
-    std::ranges::move(found->warnings, std::back_inserter(warnings));
+    if (found->mistake) functions.reject(internal::Blame::kQuery, *std::move(found->mistake));
     return std::move(found->sql);
   }
   decoding.drop_time_marks();
+  if (auto mistake = tree ? internal::bare_column_in(*tree) : std::nullopt)
+    functions.reject(internal::Blame::kQuery, *std::move(mistake));
   warnings.insert(warnings.begin(),
                   "this query runs with decimals as doubles, times as text, true as 1 and its "
                   "comparisons unchecked, "
@@ -450,6 +471,8 @@ Result<std::unique_ptr<Query>> Query::prepare(Source& source, Observer& observer
     // Or the run for each record would begin and end a transaction of its own.
     TRY(internal::execute(database, "BEGIN"));
   }
+  TRY(state->judge(internal::Judged::kSoFar));
+  if (mode == Mode::kContinuous) state->comparisons.remember_start();
   const auto check = [](void* shared) -> int {
     const auto* context = static_cast<internal::Context*>(shared);
     return context->observer->carry_on(context->progress) ? 0 : 1;
@@ -517,7 +540,7 @@ Error Query::State::explain_failure() {
   sqlite3_reset(statement.get());
   std::string advice;
   const std::string culprit = functions.culprit ? search_for_culprit(advice).value_or("") : "";
-  const bool undecoded = expects_decoding && lacks_decode(error.message);
+  const bool undecoded = suspects_query && lacks_decode(error.message);
   if (culprit.empty()) {
     if (functions.culprit && error.message == internal::kMalformedJson) {
       error.message += " in " + internal::excerpt_of(*functions.culprit);
@@ -540,8 +563,23 @@ Error Query::State::explain_failure() {
 void Query::State::give_warnings(bool at_end) {
   if (std::exchange(stepped, true) && !at_end) return;
   for (const std::string& text : std::exchange(warnings, {})) functions.warn(text, text);
-  comparisons.warn(functions);
   if (at_end) fields.warn_of_missing(false);
+}
+
+// Fails if the result is known to be wrong by now.
+Result<void> Query::State::judge(internal::Judged judged) {
+  using internal::Blame;
+  // The tables of a rehearsal are empty.
+  if (!context.rehearsing) comparisons.judge(functions, judged);
+  if (!functions.mistake) return {};
+  const internal::Mistake found = *std::exchange(functions.mistake, std::nullopt);
+  if (context.rehearsing || context.observer->tolerates(found.text)) return {};
+  if (context.stream_row == nullptr) return fail(ErrorKind::kMistake, found.text);
+  const bool of_record = found.blame == Blame::kRecord ||
+                         (found.blame == Blame::kRecordUnlessFirst && !suspects_query);
+  return fail(
+      of_record ? ErrorKind::kRecord : ErrorKind::kMistake,
+      "at " + place_of(tables.tables.front()->topic(), *context.stream_row) + ": " + found.text);
 }
 
 // --- Running ------------------------------------------------------------------------------------
@@ -560,10 +598,21 @@ std::vector<base::TopicName> Query::topics() const {
 
 Result<bool> Query::step() {
   const int code = sqlite3_step(state_->statement.get());
-  if (code == SQLITE_ROW || code == SQLITE_DONE) state_->give_warnings(code == SQLITE_DONE);
-  if (code == SQLITE_ROW) return true;
-  Result<bool> result = false;
-  if (code != SQLITE_DONE) result = std::unexpected(state_->explain_failure());
+  Result<bool> result = code == SQLITE_ROW;
+  if (code == SQLITE_ROW || code == SQLITE_DONE) {
+    using enum internal::Judged;
+    const Result<void> judged = state_->judge(code == SQLITE_ROW           ? kSoFar
+                                              : state_->context.continuous ? kRecord
+                                                                           : kAll);
+    if (judged) state_->give_warnings(code == SQLITE_DONE);
+    if (!judged) result = std::unexpected(judged.error());
+  } else {
+    result = std::unexpected(state_->explain_failure());
+    state_->functions.mistake.reset();
+  }
+  if (result.value_or(false)) return true;
+  // The next record is not judged by the values of one that has failed.
+  if (!result) state_->comparisons.return_to_start();
   state_->functions.culprit.reset();
   state_->tables.stopped.clear();
   if (!result || state_->context.continuous) return result;
@@ -631,7 +680,7 @@ void Query::finish() { state_->fields.warn_of_missing(true); }
 
 internal::CopiedHeaders& Query::copied_headers() { return state_->copied_headers; }
 
-void Query::expect_decoding(bool expected) { state_->expects_decoding = expected; }
+void Query::suspect_query(bool suspected) { state_->suspects_query = suspected; }
 
 ColumnForm Query::form_of(std::size_t column) const {
   return column < state_->forms.size() ? state_->forms[column] : ColumnForm::kAny;
@@ -655,6 +704,7 @@ Result<void> Query::prepare_for(const Chunk& chunk) {
     if (!stepped) break;
   }
   context.rehearsing = false;
+  state_->comparisons.return_to_start();
   TRY(stepped);
   for (const std::unique_ptr<Table>& table : state_->tables.tables) TRY(table->ask_noted_keys());
   return {};

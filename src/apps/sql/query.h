@@ -57,7 +57,8 @@ class Query {
   [[nodiscard]] const Progress& progress() const;
   // All that it reads, each once.
   [[nodiscard]] std::vector<base::TopicName> topics() const;
-  // False after the last row. The error names the records that the query was at.
+  // False after the last row. The error names the records that the query was at. No row is
+  // given once the result is known to be wrong.
   [[nodiscard]] Result<bool> step();
   // Both are valid until the next step(). bytes() gives a number with all its digits.
   [[nodiscard]] Value value(std::size_t column) const;
@@ -75,8 +76,9 @@ class Query {
   // After the last record: gives the warnings that were waiting for more records.
   void finish();
   [[nodiscard]] internal::CopiedHeaders& copied_headers();
-  // While true, it is the query's error to take bytes for JSON that decode() could read.
-  void expect_decoding(bool expected);
+  // While true, it is the query's error and not the record's to take bytes for JSON that decode()
+  // could read, or to compare values that cannot agree.
+  void suspect_query(bool suspected);
   [[nodiscard]] ColumnForm form_of(std::size_t column) const;
 
  private:

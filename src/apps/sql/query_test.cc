@@ -51,6 +51,7 @@ TEST(Query, AggregatesFieldsOfJson) {
 TEST(Query, FetchesOnlyWhatItsConditionsAllow) {
   MemorySource source;
   add_bets(source);
+  source.tolerant = true;
   const std::initializer_list<std::tuple<const char*, const char*, std::size_t>> cases{
       {"partition = 1", "10", 10},
       {"partition = 2", "0", 0},
@@ -431,7 +432,7 @@ TEST(ContinuousQuery, DoesNotDropEachRecordForATimeWrittenAsText) {
   MemorySource source;
   source.add_topic("s", 1);
   const Row row = source.add("s", 0, "k", "v");
-  for (const auto& [time, told] : {std::pair("'1970-01-01'", "unixepoch("), std::pair("5", "v")}) {
+  for (const auto& [time, told] : {std::pair("date('now')", "unixepoch("), std::pair("5", "v")}) {
     const auto query = Query::prepare(source, source,
                                       fmt::format("SELECT value FROM s WHERE timestamp > {}", time),
                                       Query::Mode::kContinuous);

@@ -93,6 +93,9 @@ class Observer {
   virtual ~Observer() = default;
   // A sentence about something that does not end the query.
   virtual void notice(const std::string& text) = 0;
+  // The query has found that its result is wrong. It goes on only if this is true, which tests use
+  // to compare that result with SQLite's.
+  [[nodiscard]] virtual bool tolerates(const std::string& /*mistake*/) { return false; }
   // Called many times a second. False cancels the query.
   [[nodiscard]] virtual bool carry_on(const Progress& progress) = 0;
 };

@@ -60,11 +60,11 @@ void Arithmetic::warn_of_remainder(int operation, double dividend, double diviso
                    "it, or CAST(a / b AS INTEGER) to say that this is meant");
 }
 
-Number Arithmetic::number_of(const Typed& value) {
+Number Arithmetic::number_of(const Typed& value, bool lenient) {
   if (value.is_integer()) return {.exact = Decimal(value.integer)};
   if (value.kind == Kind::kReal) return real_number(value.real);
   const Digits digits = Digits::of(value.text);
-  if (!digits.complete) forms_.warn_of_no_number(value);
+  if (!digits.complete) forms_.report_no_number(value, lenient);
   std::optional<Decimal> exact = Decimal::of(digits);
   if (!exact) {
     forms_.warn(value, kIsBeyondDecimals);
@@ -167,8 +167,11 @@ Number Arithmetic::cast_to_real(const Number& number) {
 
 Arithmetic::Outcome Arithmetic::chain(const Typed& first, std::span<sqlite3_value*> rest) {
   const std::optional<ShortNumber> few = ShortNumber::of(first);
-  if (!few)
-    return Call{.arguments = rest}.has_null() ? Outcome() : long_chain(number_of(first), rest);
+  if (!few) {
+    if (Call{.arguments = rest}.has_null()) return {};
+    const bool casts = rest.size() >= 2 && sqlite3_value_int(rest[1]) == kCastToReal;
+    return long_chain(number_of(first, casts), rest);
+  }
   ShortNumber so_far = *few;
   for (; rest.size() >= 2; rest = rest.subspan(2)) {
     const int code = sqlite3_value_int(rest[1]);
@@ -280,7 +283,7 @@ void Arithmetic::absolute(const Call& call) {
 
 // The precision and the scale may follow.
 void Arithmetic::cast_to_decimal(const Call& call) {
-  const Number number = number_of(Typed::unboxed(call.arguments[1])).made_exact();
+  const Number number = number_of(Typed::unboxed(call.arguments[1]), true).made_exact();
   if (call.arguments.size() < 4 || number.is_real()) return give(call.result, use_in(call), number);
   const int places = places_in(call.arguments[3]);
   const std::string text =

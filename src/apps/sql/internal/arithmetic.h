@@ -69,8 +69,9 @@ class Arithmetic {
   // the SQLite connection.
   [[nodiscard]] Result<void> install();
 
-  // Converts a value, which must not be NULL, to a number.
-  [[nodiscard]] Number number_of(const Typed& value);
+  // Converts a value, which must not be NULL, to a number. Forms::report_no_number() explains
+  // `lenient`.
+  [[nodiscard]] Number number_of(const Typed& value, bool lenient = false);
   // Applies one of + - * / % and kDivideToRound. Returns nullopt, which means NULL, for a division
   // by zero.
   [[nodiscard]] std::optional<Number> computed(Number left, char operation, const Number& right);

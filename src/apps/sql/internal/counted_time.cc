@@ -40,6 +40,16 @@ std::string text_of_count(std::int64_t count, serde::CountOf unit) {
                             seconds % 60, ticks % second, places);
 }
 
+std::string count_in_unit(std::int64_t count, serde::CountOf from, serde::CountOf to) {
+  // PostgreSQL's infinities have these counts in each unit.
+  if (count == 9'223'372'036'825'200'000 || count == -9'223'372'036'832'400'000)
+    return std::to_string(count);
+  constexpr std::int64_t kPlaces = 1'000'000'000'000'000;
+  const __int128_t ticks = (count < 0 ? -__int128_t{count} : count) * count_of_one_day(to);
+  const std::int64_t day = count_of_one_day(from);
+  return fmt::format("{}{}.{:015}", count < 0 ? "-" : "", ticks / day, ticks % day * kPlaces / day);
+}
+
 std::string key_of_count(std::int64_t count, serde::CountOf unit) {
   const std::string text = text_of_count(count, unit);
   const bool has_no_date = is_of_day(unit) && text.starts_with(kDateOfTimesOfDay);

@@ -29,6 +29,9 @@ inline constexpr std::string_view kDateOfTimesOfDay = "1970-01-01T";
 // these sort behind and before all dates.
 [[nodiscard]] std::string text_of_count(std::int64_t count, serde::CountOf unit);
 
+// The count in another unit, as a decimal with enough places to keep all counts apart.
+[[nodiscard]] std::string count_in_unit(std::int64_t count, serde::CountOf from, serde::CountOf to);
+
 // The text that a key has for this time, unless it has the count: a time of day has no date.
 [[nodiscard]] std::string key_of_count(std::int64_t count, serde::CountOf unit);
 

@@ -202,6 +202,8 @@ TEST(CountedTime, FindsItsMatchesInAJoinThroughAnIndex) {
   for (const bool indexed : {false, true}) {
     auto source = calendars(indexed);
     for (const auto& [table, left, right, matches] : counted_joins()) {
+      // A time of day beside a bare date is a mistake.
+      source.tolerant = matches == "30";
       for (const char* form : {
                "SELECT count(b.value) FROM t a LEFT JOIN {0} b ON {1} = {2}",
                "SELECT count(a.value) FROM {0} b LEFT JOIN t a ON {2} = {1}",
@@ -230,6 +232,7 @@ TEST(CountedTime, FindsItsMatchesInAContinuousJoin) {
   for (const bool indexed : {false, true}) {
     for (const auto& [table, left, right, matches] : counted_joins()) {
       auto source = calendars(indexed);
+      source.tolerant = matches == "30";
       source.add_topic("s", 1);
       const std::string sql =
           fmt::format("SELECT 1 FROM s a JOIN {} b ON {} = {}", table, left, right);
@@ -264,6 +267,34 @@ TEST(CountedTime, IsACountAndATimeInOneJoin) {
                                                 "{0} = date(b.value ->> 'ms')",
                                                 counted("a", "day"))),
             "60");
+}
+
+TEST(CountedTime, IsSortedByItsInstantInAnyUnit) {
+  auto source = testing::with_values({});
+  // September, February, September again, and a microsecond later.
+  for (const auto& [unit, count] :
+       {std::pair("Timestamp", "1790000000000"), std::pair("MicroTimestamp", "1770000000000000"),
+        std::pair("NanoTimestamp", "1790000000000000000"),
+        std::pair("MicroTimestamp", "1790000000000001")}) {
+    source.add("t", 0, "k",
+               fmt::format(R"({{"schema":{{"type":"struct","fields":[{{"type":"int64","name":)"
+                           R"("io.debezium.time.{}","field":"due"}}]}},"payload":{{"due":{}}}}})",
+                           unit, count));
+  }
+  const auto rows = [&](const char* query) {
+    return testing::answer(source, fmt::format(fmt::runtime(query), counted("t", "due")));
+  };
+  EXPECT_EQ(rows("SELECT offset FROM t ORDER BY {} DESC, 1"), "3;0;2;1");
+  EXPECT_EQ(rows("SELECT n FROM (SELECT offset AS n, {} AS due FROM t) ORDER BY due, n"),
+            "1;0;2;3");
+  EXPECT_EQ(rows("SELECT count(DISTINCT {0}), date(min({0})) FROM t"), "3|2026-02-02");
+  EXPECT_EQ(rows("SELECT count(*) FROM t GROUP BY {}"), "1;2;1");
+  EXPECT_EQ(rows("SELECT count(*) FROM t WHERE {0} > '2026-06-01' AND {0} > 0"), "3");
+  for (const char* wrong : {"SELECT count(*) FROM t WHERE {} > 1780000000000",
+                            "SELECT max({} / 1000) FROM t", "SELECT avg({}) FROM t"}) {
+    EXPECT_SAYS(rows(wrong), "in different units, so their counts");
+  }
+  EXPECT_SAYS(connect_answer("SELECT @us - @ms FROM t"), "are stored in different units");
 }
 
 TEST(ConnectJson, HasItsDecimalsThroughDecodeAndWarnsWithoutIt) {

@@ -78,19 +78,29 @@ TEST(Decoding, IsSuggestedForBytesThatNameASchema) {
   EXPECT_SAYS(source.notices[0], "the schema with the GUID");
 }
 
-TEST(Decoding, LatestWarnsOfKeysOfSeveralSchemas) {
-  const auto warnings = [](int second_id, const std::string& payload, const char* table) {
+TEST(Decoding, LatestFailsForKeysOfSeveralSchemas) {
+  const auto sum = [](int second_id, const std::string& payload, const char* table) {
     auto source = testing::with_values({});
     source.add("t", 0, serde::frame(1, payload), "100");
     source.add("t", 0, serde::frame(second_id, payload), "30");
-    answer(source, fmt::format("SELECT sum(value) FROM {}", table));
-    return source.notices.empty() ? "" : source.notices[0];
+    return answer(source, fmt::format("SELECT sum(value) FROM {}", table));
   };
-  EXPECT_SAYS(warnings(2, "7", "latest.t"), "name the schemas with the id 1 and the id 2");
-  EXPECT_SAYS(warnings(2, "777", "latest.t"), "may count once for each schema");
-  EXPECT_EQ(warnings(1, "7", "latest.t"), "");
-  EXPECT_EQ(warnings(2, "7", "t"), "");
-  EXPECT_EQ(warnings(2, "num", "latest.t"), "") << "Java longs name no schema";
+  EXPECT_SAYS(sum(2, "7", "latest.t"), "error: the keys of topic t name the schemas with the id 1");
+  EXPECT_SAYS(sum(2, "777", "latest.t"), "may count once for each schema");
+  EXPECT_EQ(sum(1, "7", "latest.t"), "30");
+  EXPECT_EQ(sum(2, "7", "t"), "130");
+  EXPECT_EQ(sum(2, "num", "latest.t"), "130") << "Java longs name no schema";
+}
+
+TEST(Decoding, LatestWorksOnceTheKeysOfTheOlderSchemaAreDeleted) {
+  auto source = testing::with_values({});
+  const std::string query = "SELECT sum(value) FROM latest.t";
+  source.add("t", 0, serde::frame(1, "7"), "100");
+  source.add("t", 0, serde::frame(2, "7"), std::nullopt);
+  EXPECT_SAYS(answer(source, query), "error: ");
+  source.add("t", 0, serde::frame(2, "7"), "30");
+  source.add("t", 0, serde::frame(1, "7"), std::nullopt);
+  EXPECT_EQ(answer(source, query), "30");
 }
 
 TEST(Decoding, WarnsOfEightBytesThatMayBeAJavaLong) {

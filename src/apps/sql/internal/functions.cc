@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "base/utf8.h"
 #include "sql/internal/short_decimal.h"
 
@@ -24,6 +25,11 @@ std::string excerpt_of(std::string_view text) {
   const std::size_t size =
       base::utf8_prefix(text, std::min(text.find('\0'), kExcerptBytesMax)).size();
   return "'" + std::string(text.substr(0, size)) + (size < text.size() ? "...'" : "'");
+}
+
+bool is_truth_text(std::string_view text) {
+  return (text.size() == 4 || text.size() == 5) &&
+         (base::same_in_any_case(text, "true") || base::same_in_any_case(text, "false"));
 }
 
 bool is_numeric(std::string_view text) {
@@ -53,6 +59,10 @@ Result<void> Functions::define(const char* name, int count, Body body) {
       sqlite3_create_function(database_, name, count, flags, &defined, call, nullptr, nullptr);
   if (code != SQLITE_OK) return last_error(database_, ErrorKind::kFailed);
   return {};
+}
+
+void Functions::reject(Blame blame, std::string text) {
+  if (!mistake) mistake = {.blame = blame, .text = std::move(text)};
 }
 
 void Functions::warn(std::string_view subject, const std::string& text) {

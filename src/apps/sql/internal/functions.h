@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstdint>
 #include <deque>
 #include <functional>
 #include <map>
@@ -28,6 +29,18 @@ inline constexpr std::size_t kMadeTextBytesMax = std::size_t{256} << 20;
 
 class Comparisons;
 
+// Whose fault a wrong result is. A continuous query can set a record aside, and ends for its own.
+enum class Blame : std::uint8_t {
+  kQuery,
+  kRecord,
+  kRecordUnlessFirst,  // with the first record of a new group, it is the query's
+};
+
+struct Mistake {
+  Blame blame = Blame::kQuery;
+  std::string text;
+};
+
 struct Call {
   sqlite3_context* result = nullptr;
   std::span<sqlite3_value*> arguments;
@@ -48,6 +61,8 @@ struct Call {
 void give_text(sqlite3_context* result, std::string_view text);
 // The start of a user's text, for a message.
 [[nodiscard]] std::string excerpt_of(std::string_view text);
+// "true" or "false", in any case.
+[[nodiscard]] bool is_truth_text(std::string_view text);
 // A text that is a number and nothing else.
 [[nodiscard]] bool is_numeric(std::string_view text);
 
@@ -63,7 +78,9 @@ class Functions {
   // `count` is that of the arguments, or -1 for any.
   [[nodiscard]] Result<void> define(const char* name, int count, Body body);
 
-  // Once for each subject.
+  // For a result that is known to be wrong. The query fails before it gives its next row.
+  void reject(Blame blame, std::string text);
+  // For a result that a correct query can have too. Once for each subject.
   void warn(std::string_view subject, const std::string& text);
   [[nodiscard]] bool has_warned(std::string_view subject) const { return said_.contains(subject); }
   void report(sqlite3_context* result, const Error& error);
@@ -77,6 +94,10 @@ class Functions {
 
   // What was reported to SQLite, which keeps only the text, unless it is a record's fault.
   std::optional<Error> failure;
+  // What reject() was told since the last row.
+  std::optional<Mistake> mistake;
+  // The query asks whether a function of dates is NULL, so it expects what is no time.
+  bool expects_no_times = false;
   // The bytes for which a function failed last. They tell the record, also behind a sort.
   std::optional<std::string> culprit;
   // Where the values that a rewritten query compares are noted. Null without such a query.
@@ -100,6 +121,8 @@ class Functions {
 [[nodiscard]] Result<void> install_text_functions(Functions& functions);
 // group_concat(DISTINCT x) and json_group_array(DISTINCT x) of a rewritten query.
 [[nodiscard]] Result<void> install_distinct_lists(Functions& functions);
+// The checks of a column that is not grouped, and of a subquery that stands for one value.
+[[nodiscard]] Result<void> install_single_value(Functions& functions);
 // SQLite's functions of dates, for milliseconds too, and time_bucket.
 [[nodiscard]] Result<void> install_time_functions(Functions& functions);
 

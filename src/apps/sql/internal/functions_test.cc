@@ -74,7 +74,7 @@ TEST(Functions, TakeMillisecondsForDates) {
   expect_complaints({
       {"datetime(1769860801500), unixepoch(1769860801500)",
        "2026-01-31 12:00:01|1769860801 warning: "},
-      {"date(1769860801)", "NULL warning: date('1769860801') is NULL; seconds since 1970 need"},
+      {"date(1769860801)", "error: date('1769860801') is NULL; seconds since 1970 need"},
       {"date('31.1.2026')", "is NULL; SQLite does not know"},
       {"datetime('now', '-1 hr')", "is NULL"},
       {"time_bucket('1h', 1769860801)", "multiply seconds by 1000"},

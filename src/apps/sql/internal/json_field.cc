@@ -4,12 +4,12 @@
 #include <cmath>
 #include <cstring>
 
+#include <fmt/core.h>
+
 #include "base/json_escapes.h"
 #include "base/json_text.h"
-#include "base/nearest_word.h"
 #include "base/number_text.h"
 #include "base/result.h"
-#include "base/text.h"
 #include "sql/internal/json_edit.h"
 
 namespace moldau::sql::internal {
@@ -60,42 +60,12 @@ bool append_as_json(std::string& out, const Call& call, std::size_t argument) {
          base::append_json_string(out, text);
 }
 
-// Adds the paths of the members that are null in the patch, which is well-formed.
-void add_removed_paths(std::string_view patch, const std::string& parent, int depth,
-                       std::vector<std::string>& paths) {
-  constexpr int kPatchDepthMax = 16;
-  JsonMembers members;
-  if (!patch.starts_with('{') || depth > kPatchDepthMax || !walk_json(patch, &members)) return;
-  for (const JsonMember& member : members) {
-    std::string name;
-    base::append_json_unescaped(name, member.name);
-    const char* quote = name.find_first_of(".[") != name.npos ? "\"" : "";
-    const std::string path = parent + "." + quote + name + quote;
-    if (member.value == "null") paths.push_back(path);
-    add_removed_paths(member.value, path, depth + 1, paths);
-  }
-}
-
-// A name anywhere in the document that is the last one of the path but for case or a typing error.
-std::string name_alike(std::string_view root, std::string_view path) {
-  // Shorter names are near to each other by chance.
-  constexpr std::size_t kMistypedBytesMin = 5;
-  const std::string wanted = base::lower(path.substr(path.rfind('.') + 1));
-  for (const char* node : json_nodes_of(root)) {
-    const std::string_view rest(node, root.end());
-    const std::size_t end = rest.find('"', 1);
-    if (rest[0] != '"' || !rest.substr(end + 1).starts_with(':')) continue;
-    const std::string name = base::lower(rest.substr(1, end - 1));
-    const std::string_view known = name;
-    // A new field is often named after the one that it is computed from.
-    const bool is_mistyped = wanted.size() >= kMistypedBytesMin && !wanted.contains(name) &&
-                             base::nearest_word(wanted, {&known, 1});
-    if (name == wanted || is_mistyped) return std::string(rest.substr(1, end - 1));
-  }
-  return {};
-}
-
 }  // namespace
+
+std::string path_of_member(std::string_view parent, std::string_view name) {
+  const char* quote = name.find_first_of(".[") != name.npos ? "\"" : "";
+  return fmt::format("{}.{}{}{}", parent, quote, name, quote);
+}
 
 const char* json_type_of(std::string_view json) {
   switch (json[0]) {
@@ -154,21 +124,27 @@ void JsonFields::expect(std::string_view path) {
   if (fields_.size() == kFieldsMax) return;
   Field field{.path = JsonPath::parse(path)};
   field.expected = field.path.has_value();
-  fields_.emplace(path, std::move(field)).first->second.may_be_new = false;
+  fields_.emplace(path, std::move(field));
 }
 
-void JsonFields::expect_unless_new(std::string_view path) {
-  if (fields_.contains(path)) return;
+void JsonFields::expect_edit(std::string_view path, EditedPaths::Edit edit) {
+  edited_paths_.add(path, edit);
+  if (edit.may_add) return;
   expect(path);
-  if (const auto added = fields_.find(path); added != fields_.end())
-    added->second.may_be_new = true;
+  if (edit.of_patch) removed_by_patches_.emplace_back(path);
 }
 
-void JsonFields::expect_removed_by(const std::string& patch) {
-  if (removed_by_.contains(patch)) return;
-  std::vector<std::string>& paths = removed_by_[patch];
-  add_removed_paths(json_text_in(patch), "$", 0, paths);
-  for (const std::string& path : paths) expect(path);
+void JsonFields::expect_patch(std::string_view patch, const std::string& parent, int depth) {
+  constexpr int kPatchDepthMax = 16;
+  JsonMembers members;
+  if (!patch.starts_with('{'))
+    return expect_edit(parent, {.may_add = patch != "null", .of_patch = true});
+  if (depth > kPatchDepthMax || !walk_json(patch, &members)) return;
+  for (const JsonMember& member : members) {
+    std::string name;
+    base::append_json_unescaped(name, member.name);
+    expect_patch(member.value, path_of_member(parent, name), depth + 1);
+  }
 }
 
 void JsonFields::warn_of_missing(bool last) {
@@ -176,14 +152,6 @@ void JsonFields::warn_of_missing(bool last) {
   for (auto& [path, field] : fields_) {
     if (field.documents < (last ? 1 : sought_after_) || !std::exchange(field.expected, false))
       continue;
-    if (field.may_be_new) {
-      functions_->warn("field " + path,
-                       "no record that the query has looked into has the field " +
-                           excerpt_of(path) + ", so json_set() adds it, and leaves their field " +
-                           excerpt_of(field.alike) +
-                           " as it is; correct the path, or write json_insert() for a new field");
-      continue;
-    }
     functions_->warn("field " + path,
                      "no record that the query has looked into has the field " + excerpt_of(path) +
                          "; names count case, and a name with a dot is written '$.a.\"b.c\"'");
@@ -203,10 +171,6 @@ Result<std::string_view> JsonFields::find(const Document& document, std::string_
   }
   const JsonPath::Found found = field.path->find(document.root, document.members);
   if (!found.value.empty()) field.expected = false;
-  if (field.expected && field.may_be_new && field.alike.empty()) {
-    field.alike = name_alike(document.root, path);
-    field.expected = !field.alike.empty();
-  }
   if (field.expected && ++field.documents == sought_after_) may_miss_ = true;
   if (found.repeated && !functions_->has_warned("repeated")) {
     functions_->warn("repeated",
@@ -233,8 +197,8 @@ void JsonFields::note_unit(std::string_view path, serde::CountOf unit) {
   const serde::CountOf last = std::exchange(field->second.unit, unit);
   if (last == unit || last == serde::CountOf::kNothing || functions_->has_warned("units")) return;
   functions_->warn("units", "the field " + excerpt_of(path) +
-                                " holds times that are stored in different units; select, sort and "
-                                "compute with a function of dates around it, such as datetime()");
+                                " holds times that are stored in different units; to show them "
+                                "alike, put a function of dates around it, such as datetime()");
 }
 
 void JsonFields::give_json(sqlite3_context* result, std::string_view json) {
@@ -346,25 +310,36 @@ bool JsonFields::set_members(const Call& call) {
 }
 
 // An edit does nothing where its path leads nowhere, which leaves a field that was to be hidden.
-void JsonFields::count_edited_paths(std::string_view name, const Call& call) {
+void JsonFields::check_edited_paths(std::string_view name, const Call& call) {
+  const Document* document = nullptr;
+  const auto has_document = [&] {
+    if (document == nullptr) document = walked(call.text(0));
+    return document != nullptr;
+  };
   const auto count = [&](std::string_view path) {
     const auto field = fields_.find(path);
-    if (field == fields_.end() || !field->second.expected) return;
-    if (const Document* document = walked(call.text(0))) std::ignore = find(*document, path);
+    if (field != fields_.end() && field->second.expected && has_document())
+      std::ignore = find(*document, path);
   };
-  if (name == "json_patch") {
-    const auto removed = removed_by_.find(call.text(1));
-    if (removed != removed_by_.end()) std::ranges::for_each(removed->second, count);
+  std::optional<std::string> mistake;
+  if (name == "json_patch" && has_document()) {
+    std::ranges::for_each(removed_by_patches_, count);
+    mistake = edited_paths_.check_patches(document->root, document->members);
   } else if (name == "json_remove" || name == "json_replace" || name == "json_set") {
-    for (std::size_t i = 1; i < call.arguments.size(); i += name == "json_remove" ? 1 : 2)
+    for (std::size_t i = 1; i < call.arguments.size(); i += name == "json_remove" ? 1 : 2) {
       count(call.text(i));
+      if (!mistake && edited_paths_.is_unmatched(call.text(i)) && has_document())
+        mistake = edited_paths_.check(call.text(i), document->root, document->members);
+    }
   }
+  // A dead letter would carry the field too.
+  if (mistake) functions_->mistake = {.blame = Blame::kQuery, .text = *std::move(mistake)};
 }
 
 // SQLite's own function does the work, once the names in documents and paths have one spelling.
 Result<void> JsonFields::edit(std::string_view name, const Call& call) {
   if (call.arguments.empty()) return {};
-  count_edited_paths(name, call);
+  check_edited_paths(name, call);
   if (name == "json_set" && set_members(call)) return {};
   const bool patch = name == "json_patch";
   const bool removes = name == "json_remove";
@@ -428,7 +403,8 @@ Result<void> JsonFields::install_readers() {
   TRY(functions_->define("moldau_field", 3, [this](const Call& call) -> Result<void> {
     const std::string_view json = TRY(find({.arguments = call.arguments.subspan(1)}));
     const Use use = use_in(call);
-    if (json.size() > serde::kTimeMark.size() && json.back() == '0' && use.form != Form::kTime)
+    if (json.size() > serde::kTimeMark.size() && json.back() == '0' && use.form != Form::kTime &&
+        use.seen == 0)
       note_unit(call.text(2), Typed::number(json).unit);
     give_in(call.result, use, json);
     return {};

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "sql/internal/edited_paths.h"
 #include "sql/internal/functions.h"
 #include "sql/internal/json_walk.h"
 #include "sql/internal/typed.h"
@@ -45,10 +46,10 @@ class JsonFields {
 
   // Some document has to have this path, also if a function only edits it.
   void expect(std::string_view path);
-  // The same for a path of json_set(), if the first document has a field that may have been meant.
-  void expect_unless_new(std::string_view path);
-  // The same for the members that this argument of json_patch() removes.
-  void expect_removed_by(const std::string& patch);
+  // The query edits this path (edited_paths.h). Unless it may add the field, that is expected too.
+  void expect_edit(std::string_view path, EditedPaths::Edit edit);
+  // The same for the members of a text that json_patch() merges into the object at `parent`.
+  void expect_patch(std::string_view patch, const std::string& parent, int depth = 0);
   // Warns of each expected path that enough documents have lacked. With `last`, one is enough.
   void warn_of_missing(bool last);
 
@@ -58,8 +59,6 @@ class JsonFields {
     std::uint64_t documents = 0;                     // that have lacked it
     bool expected = false;                           // until a document has it
     serde::CountOf unit = serde::CountOf::kNothing;  // of its last counted time
-    bool may_be_new = false;                         // only json_set() has the path
-    std::string alike;  // then the name that a document has in its place
   };
 
   // Each record looks its paths up, and they are too short to be worth a call of memcmp.
@@ -81,7 +80,7 @@ class JsonFields {
   void give_json(sqlite3_context* result, std::string_view json);
   [[nodiscard]] Result<void> give_number(sqlite3_context* result, std::string_view json);
   [[nodiscard]] Result<void> extract(const Call& call);
-  void count_edited_paths(std::string_view name, const Call& call);
+  void check_edited_paths(std::string_view name, const Call& call);
   [[nodiscard]] bool set_members(const Call& call);
   [[nodiscard]] Result<void> edit(std::string_view name, const Call& call);
   [[nodiscard]] Result<void> bind_document(sqlite3_stmt* statement, int at, std::string_view bytes);
@@ -94,7 +93,8 @@ class JsonFields {
   std::array<Document, 4> documents_;
   std::size_t next_ = 0;
   std::map<std::string, Field, ByShortText> fields_;
-  std::map<std::string, std::vector<std::string>, std::less<>> removed_by_;  // by patch
+  EditedPaths edited_paths_;
+  std::vector<std::string> removed_by_patches_;
   bool may_miss_ = false;
   std::string scratch_;
   std::string expression_;
@@ -102,6 +102,9 @@ class JsonFields {
   std::string edited_;
   JsonMembers members_;
 };
+
+// The path of a member of the object at `parent`.
+[[nodiscard]] std::string path_of_member(std::string_view parent, std::string_view name);
 
 // As json_type() names it.
 [[nodiscard]] const char* json_type_of(std::string_view json);

@@ -157,6 +157,8 @@ Result<void> Output::ask_target(const Row& source, const record::NewRecord& made
   }
   if (auto why = target_.refusal(made)) return fail(ErrorKind::kRecord, std::move(*why));
   if (!now_) return {};
+  if (auto why = target_.expiry(made.timestamp, *now_))
+    return fail(ErrorKind::kRecord, *why + ". Or leave such records out with WHERE");
   using schema_client::Expectation;
   const auto expected = columns_.timestamp ? Expectation::kTimestamp : Expectation::kContent;
   for (const std::string& text : warnings_.of(target_, made, *now_, expected)) {

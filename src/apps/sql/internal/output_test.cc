@@ -91,7 +91,7 @@ TEST(Output, WarnsOnceWhenItMakesAValueOfATombstone) {
 }
 
 TEST(Output, WarnsAtTheEndOfAShortRunOfAPathThatRemovedNothing) {
-  for (const auto& [path, warnings] : {std::pair("$.pan", 1U), std::pair("$.card.pan", 0U)}) {
+  for (const auto& [path, warnings] : {std::pair("$.debug", 1U), std::pair("$.card.pan", 0U)}) {
     testing::MemorySource source = testing::with_values({});
     const auto query = Query::prepare(
         source, source, fmt::format("SELECT json_remove(value, '{}') AS value FROM t", path),
@@ -102,6 +102,34 @@ TEST(Output, WarnsAtTheEndOfAShortRunOfAPathThatRemovedNothing) {
     EXPECT_EQ(source.notices.size(), 0U);
     (*query)->finish();
     EXPECT_EQ(source.notices.size(), warnings) << path;
+  }
+}
+
+TEST(Output, MakesNoRowOfARecordWhoseFieldAPathMisses) {
+  const auto made = [](const std::string& edit) {
+    testing::MemorySource source = testing::with_values({});
+    const auto query = Query::prepare(source, source, "SELECT " + edit + " AS value FROM t",
+                                      Query::Mode::kContinuous);
+    auto output = Output::create(**query, {});
+    EXPECT_TRUE(output->add_rows_of(source.add("t", 0, "k", R"({"game":"card","stake":1})")));
+    const Result<void> added =
+        output->add_rows_of(source.add("t", 0, "k", R"({"a":[{"Card_No" : "4000"}]})"));
+    EXPECT_TRUE(added || added.error().kind == ErrorKind::kMistake) << edit;
+    return output->records().size();
+  };
+  for (const char* edit :
+       {"json_set(value, '$.card_no', '')", "json_replace(value, '$.a.cardNo', '')",
+        "json_remove(value, '$.a[0].crad_no')", "json_remove(value, '$.a[0].card_nos')",
+        R"(json_patch(value, '{"card_no":null}'))", R"(json_patch(value, '{"card_no":""}'))",
+        "json_patch(value, json_object('b', json_object('card_no', key)))"}) {
+    EXPECT_EQ(made(edit), 1U) << edit;
+  }
+  for (const char* edit :
+       {"json_set(value, '$.name', 1, '$.state', 1, '$.card', 1, '$.card_no_2', 1)",
+        "json_remove(value, '$.card_no', '$.a[0].Card_No')", "json_insert(value, '$.card_no', 1)",
+        "json_remove(json_remove(value, '$.card_no'), '$.a')", "json_set(value, '$.a[#]', 1)",
+        "iif(json_type(value, '$.card_no') IS NULL, value, json_remove(value, '$.card_no'))"}) {
+    EXPECT_EQ(made(edit), 2U) << edit;
   }
 }
 

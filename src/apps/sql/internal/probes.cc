@@ -216,10 +216,14 @@ Result<std::optional<ProbeHash>> Probes::hash_of(const base::TopicName& topic, c
   for (const ProbePart& part : probe) {
     sqlite3_stmt* statement = statements_[part.expression].get();
     TRY(bind(statement, topic, row, part.column));
+    std::optional<Mistake> of_query = std::exchange(functions_->mistake, std::nullopt);
     const bool has_value =
         sqlite3_step(statement) == SQLITE_ROW && sqlite3_column_type(statement, 0) != SQLITE_NULL;
+    const bool rejected = std::exchange(functions_->mistake, std::move(of_query)).has_value();
     if (has_value) hash = with_value(hash, sqlite3_column_value(statement, 0));
     if (sqlite3_reset(statement) == SQLITE_OK) {
+      // The query itself rejects this row, unless another condition leaves it out.
+      if (rejected) return kAlwaysGiven;
       if (has_value) continue;
       return std::nullopt;
     }

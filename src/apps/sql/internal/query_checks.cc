@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdint>
 #include <optional>
 #include <sqlite3.h>
 
@@ -47,41 +48,37 @@ bool is_aggregate(const Expr& call) {
                  {"count", "sum", "total", "avg", "median", "group_concat", "string_agg"});
 }
 
-// Whether a column that passes the test stands in the expression, outside its subqueries.
-bool mentions(const Expr* expr, const auto& test) {
-  if (expr == nullptr) return false;
-  if (expr->kind == Expr::Kind::kColumn) return test(*expr);
-  for (const Expr* child : expr->children()) {
-    if (mentions(child, test)) return true;
-  }
-  return false;
-}
-
-// Finds a column of one SELECT that is neither grouped nor aggregated.
+// Finds the parts of one SELECT that are neither grouped nor aggregated.
 class Grouping {
  public:
   Grouping(const syntax::Select& select, const syntax::Core& core) : core_(&core) {
     for (const Expr* group : core.groups) add_group(group->unbracketed());
-    for (const syntax::Item& item : core.items) search(*item.expr, false);
-    if (core.having != nullptr) search(*core.having, true);
+    for (const syntax::Item& item : core.items) add(*item.expr, Clause::kItems);
+    if (core.having != nullptr) add(*core.having, Clause::kHaving);
     // Behind a UNION, ORDER BY names columns of the result.
     if (groups_.empty() || select.cores.size() > 1) return;
-    for (const syntax::Ordering& one : select.order) search(*one.key, true);
+    for (const syntax::Ordering& one : select.order) add(*one.key, Clause::kOrder);
   }
 
   [[nodiscard]] bool aggregates() const { return !aggregates_.empty(); }
 
-  // As "the column key"; empty if there is none. Beside a single min() or max() such a column is of
-  // the row that has that value.
-  [[nodiscard]] std::string bare_column() const {
-    if (aggregates_.empty()) return groups_.empty() ? "" : bare_;
+  // Beside a single min() or max() such a part is of the row that has that value.
+  [[nodiscard]] std::vector<Ungrouped> ungrouped() const {
+    if (aggregates_.empty()) return groups_.empty() ? std::vector<Ungrouped>() : ungrouped_;
     const auto is_first = [&](const Expr* one) { return same_expression(*one, *aggregates_[0]); };
     const bool picks = aggregates_[0]->is(Expr::Kind::kCall, {"min", "max"}) &&
                        std::ranges::all_of(aggregates_, is_first);
-    return picks ? "" : bare_;
+    return picks ? std::vector<Ungrouped>() : ungrouped_;
   }
 
  private:
+  enum class Clause : std::uint8_t { kItems, kHaving, kOrder };
+  enum class Varies : std::uint8_t {
+    kNever,    // within a group
+    kByRow,    // and each row can compute it
+    kByGroup,  // it needs the whole group, or is no single value
+  };
+
   static bool is_alias_of(const Expr& column, const syntax::Item& item) {
     return column.kind == Expr::Kind::kColumn && column.table.empty() &&
            column.word == item.alias.name();
@@ -112,53 +109,118 @@ class Grouping {
            (source->schema == "latest" && grouped("key"));
   }
 
-  void search(const Expr& expr, bool sees_aliases) {
-    if (is_aggregate(expr)) return aggregates_.push_back(&expr);
+  void add(const Expr& expr, Clause clause) {
+    if (search(expr, clause) == Varies::kByRow)
+      ungrouped_.push_back({.expr = &expr, .in_having = clause == Clause::kHaving});
+  }
+
+  // Keeps the largest parts that vary by row: date(timestamp) may be the same where timestamp is
+  // not.
+  Varies search(const Expr& expr, Clause clause) {
+    if (is_aggregate(expr)) {
+      aggregates_.push_back(&expr);
+      return Varies::kByGroup;
+    }
     if (std::ranges::any_of(groups_, [&](const Expr* one) { return same_expression(*one, expr); }))
-      return;
-    for (const Expr* child : expr.children()) search(*child, sees_aliases);
-    if (expr.is_arrow() && bare_node_ != nullptr &&
-        mentions(expr.operands[0], [&](const Expr& one) { return &one == bare_node_; })) {
-      bare_ = fmt::format("the field {}", expr.operands[1]->text);
-      bare_node_ = nullptr;
+      return Varies::kNever;
+    if (expr.kind == Expr::Kind::kColumn || expr.kind == Expr::Kind::kStar) {
+      const auto is_alias = [&](const syntax::Item& item) { return is_alias_of(expr, item); };
+      if (clause != Clause::kItems && std::ranges::any_of(core_->items, is_alias))
+        return Varies::kByGroup;
+      const bool same =
+          expr.is(Expr::Kind::kColumn, {"true", "false"}) || has_one_row_a_group(expr.table);
+      return same ? Varies::kNever : Varies::kByRow;
     }
-    if ((expr.kind != Expr::Kind::kColumn && expr.kind != Expr::Kind::kStar) || !bare_.empty() ||
-        expr.is(Expr::Kind::kColumn, {"true", "false"})) {
-      return;
+    const bool is_row = expr.kind == Expr::Kind::kBracket && expr.operands.size() > 1;
+    Varies most = expr.window != nullptr || is_row ? Varies::kByGroup : Varies::kNever;
+    std::vector<const Expr*> by_row;
+    for (const Expr* child : expr.children()) {
+      const Varies own = search(*child, clause);
+      if (own == Varies::kByRow) by_row.push_back(child);
+      most = std::max(most, own);
     }
-    const auto is_alias = [&](const syntax::Item& item) { return is_alias_of(expr, item); };
-    if ((sees_aliases && std::ranges::any_of(core_->items, is_alias)) ||
-        has_one_row_a_group(expr.table)) {
-      return;
-    }
-    bare_node_ = &expr;
-    bare_ = fmt::format("the column {}", expr.text);
+    if (most != Varies::kByGroup) return most;
+    for (const Expr* child : by_row)
+      ungrouped_.push_back({.expr = child, .in_having = clause == Clause::kHaving});
+    return most;
   }
 
   const syntax::Core* core_;
   std::vector<const Expr*> groups_;
   std::vector<const Expr*> aggregates_;
-  const Expr* bare_node_ = nullptr;  // set while bare_ names a whole column
-  std::string bare_;
+  std::vector<Ungrouped> ungrouped_;
 };
 
-// Of a subquery that stands for one value: nothing in it says which record of a topic gives that.
-bool takes_first_of_many(const syntax::Select& select) {
-  const syntax::Core& core = select.cores[0];
-  if (select.limit != nullptr || !select.order.empty() || core.sources.empty()) return false;
-  if (!core.groups.empty()) return core.where == nullptr && core.having == nullptr;
-  const auto narrows_by = [&](const char* name) {
-    return mentions(core.where, [name](const Expr& column) { return column.word == name; });
-  };
-  for (const syntax::Source& source : core.sources) {
-    if (source.select != nullptr || source.call != nullptr) return false;
-    if (source.schema == "latest" && narrows_by("key")) return false;
-  }
-  return !narrows_by("offset") && !Grouping(select, core).aggregates() &&
-         mentions(core.items[0].expr, [](const Expr& column) { return column.is_topic_column(); });
+// Whether the condition holds for only one key of the table.
+bool picks_one_key(const Expr* condition, const syntax::Source& table) {
+  if (condition == nullptr) return false;
+  const Expr& expr = condition->unbracketed();
+  if (expr.is(Expr::Kind::kOperator, {"and"}))
+    return picks_one_key(expr.operands[0], table) || picks_one_key(expr.operands[1], table);
+  return expr.is(Expr::Kind::kOperator, {"=", "=="}) &&
+         std::ranges::any_of(expr.operands, [&](const Expr* side) {
+           return side->is(Expr::Kind::kColumn, {"key"}) &&
+                  (side->table.empty() || side->table == table.own_name().name());
+         });
 }
 
 }  // namespace
+
+bool has_aggregate(const Expr& expr) {
+  return is_aggregate(expr) ||
+         std::ranges::any_of(expr.children(), [](const Expr* one) { return has_aggregate(*one); });
+}
+
+std::vector<Ungrouped> ungrouped_in(const syntax::Select& select, const syntax::Core& core) {
+  return Grouping(select, core).ungrouped();
+}
+
+std::optional<std::string> bare_column_in(const syntax::Tree& tree) {
+  for (const syntax::Select& select : tree.selects) {
+    for (const syntax::Core& core : select.cores) {
+      const std::vector<Ungrouped> found = ungrouped_in(select, core);
+      if (found.empty()) continue;
+      return std::string(found[0].expr->text) +
+             " is neither grouped nor aggregated; add it to GROUP BY, or put max() around it";
+    }
+  }
+  return std::nullopt;
+}
+
+bool takes_first_of_many(const syntax::Select& select, bool all_latest) {
+  const syntax::Core& core = select.cores[0];
+  // The elements of an array have an order.
+  const auto is_call = [](const syntax::Source& one) { return one.call != nullptr; };
+  if (select.limit != nullptr || !select.order.empty() ||
+      std::ranges::all_of(core.sources, is_call)) {
+    return false;
+  }
+  if (select.cores.size() > 1 || !core.groups.empty()) return true;
+  const syntax::Source& first = core.sources[0];
+  const bool by_key = core.sources.size() == 1 && (all_latest || first.schema == "latest") &&
+                      picks_one_key(core.where, first);
+  return !by_key && core.items[0].expr->kind != Expr::Kind::kLiteral &&
+         !Grouping(select, core).aggregates();
+}
+
+bool tests_for_no_time(const syntax::Tree& tree) {
+  return std::ranges::any_of(tree.expressions, [](const Expr& expr) {
+    const bool tests = expr.kind == Expr::Kind::kNullTest ||
+                       expr.is(Expr::Kind::kOperator, {"is", "is not"}) ||
+                       expr.is(Expr::Kind::kCall, {"coalesce", "ifnull"});
+    return tests && !expr.operands.empty() &&
+           expr.operands[0]->unbracketed().is(
+               Expr::Kind::kCall,
+               {"date", "time", "datetime", "unixepoch", "julianday", "strftime"});
+  });
+}
+
+std::string quoted_name_advice(std::string_view name) {
+  return fmt::format(
+      "\"{0}\" is no column, and counts as the text '{0}'; a field of JSON is value ->> '{0}', and "
+      "text has single quotes",
+      name);
+}
 
 Result<void> check_precedence(const syntax::Tree& tree) {
   for (const Expr& expr : tree.expressions) {
@@ -167,35 +229,28 @@ Result<void> check_precedence(const syntax::Tree& tree) {
   return {};
 }
 
-std::vector<std::string> warnings_about(const syntax::Tree& tree, bool all_latest) {
-  std::vector<std::string> warnings;
+std::optional<std::string> mistake_in(const syntax::Tree& tree) {
   for (const Expr& expr : tree.expressions) {
     if (expr.kind == Expr::Kind::kCast && !means_what_it_says(expr.name)) {
-      warnings.push_back(
-          fmt::format("SQLite has no type {}, and this CAST gives a number; write "
-                      "CAST(x AS TEXT), date(x), datetime(x) or x <> 0",
-                      expr.name.text));
+      return fmt::format(
+          "SQLite has no type {}, and this CAST would give a number; write CAST(x AS TEXT), "
+          "date(x), datetime(x) or x <> 0",
+          expr.name.text);
     }
     const auto joins = [](const Expr* one) { return one->is(Expr::Kind::kOperator, {"||"}); };
     if (expr.is(Expr::Kind::kOperator, {"+", "-", "*", "/", "%"}) &&
         std::ranges::any_of(expr.operands, joins)) {
-      warnings.emplace_back(
-          "SQLite does || before arithmetic, and computes with the joined text; put parentheses "
-          "around the arithmetic, or CAST the text to a number");
-    }
-    if (expr.kind == Expr::Kind::kSubquery && !all_latest && takes_first_of_many(*expr.select)) {
-      warnings.emplace_back(
-          "a subquery that stands for one value gives its first row, also if it has more; read "
-          "latest.TOPIC by its key, aggregate, or write LIMIT 1 to say that this is meant");
+      return "SQLite does || before arithmetic, and would compute with the joined text; put "
+             "parentheses around the arithmetic, or CAST the text to a number";
     }
   }
+  return std::nullopt;
+}
+
+std::vector<std::string> warnings_about(const syntax::Tree& tree) {
+  std::vector<std::string> warnings;
   for (const syntax::Select& select : tree.selects) {
     for (std::string_view before; const syntax::Core& core : select.cores) {
-      if (const std::string bare = Grouping(select, core).bare_column(); !bare.empty()) {
-        warnings.push_back(bare +
-                           " is neither grouped nor aggregated, and comes from any one row; add it "
-                           "to GROUP BY, or put max() around it");
-      }
       if (core.compound == "intersect" && !before.empty() && before != "intersect") {
         warnings.emplace_back(
             "SQLite does UNION and EXCEPT before an INTERSECT that follows them; put what is to "

@@ -13,6 +13,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   sql::Comparisons comparisons;
   std::ignore = sql::rewrite_query(*tree, std::array{moldau::base::TopicName("t")}, comparisons);
   std::ignore = sql::check_precedence(*tree);
-  std::ignore = sql::warnings_about(*tree, false);
+  std::ignore = sql::warnings_about(*tree);
+  std::ignore = sql::mistake_in(*tree);
+  std::ignore = sql::bare_column_in(*tree);
   return 0;
 }

@@ -6,9 +6,11 @@
 
 #include <fmt/core.h>
 
+#include "base/bytes.h"
 #include "base/result.h"
 #include "base/text.h"
 #include "sql/internal/null_order.h"
+#include "sql/internal/query_checks.h"
 #include "sql/internal/rewriter.h"
 
 namespace moldau::sql::internal {
@@ -35,6 +37,12 @@ bool compares_rows(const syntax::Core& core) {
   return core.distinct || (!core.compound.empty() && core.compound != "union all");
 }
 
+// An ascending sort of all rows may only be there to make their order the same each time.
+Sorting sorting_of(const syntax::Select& select, std::string_view direction) {
+  return select.limit == nullptr && !direction.contains("desc") ? Sorting::kArranges
+                                                                : Sorting::kDecides;
+}
+
 ColumnForm form_of_column(const Term& column) {
   if (column.origin == Term::Origin::kLiteral) return ColumnForm::kLiteral;
   const bool is_text = column.origin != Term::Origin::kOther || column.holds == Term::Holds::kBytes;
@@ -44,8 +52,8 @@ ColumnForm form_of_column(const Term& column) {
 }  // namespace
 
 Result<Rewritten> rewrite_query(const syntax::Tree& tree, std::span<const base::TopicName> topics,
-                                Comparisons& comparisons) {
-  return Rewriter(topics, comparisons).query(tree.selects.back());
+                                Comparisons& comparisons, bool all_latest) {
+  return Rewriter(topics, comparisons, all_latest).query(tree.selects.back());
 }
 
 Result<Term> rewrite_expression(std::string_view sql, Comparisons& comparisons) {
@@ -185,14 +193,55 @@ Result<std::string> Rewriter::group_by() {
     if (!bare.is_topic_column() || !bare.table.empty() || table_column(*core_, bare) == nullptr)
       continue;
     for (const auto& [expr, alias] : core_->written->items) {
-      if (alias.name() != bare.word || same_expression(*expr, bare)) continue;
-      warnings_.push_back(
-          fmt::format("GROUP BY {0} means the table's column, and not what the query calls AS "
-                      "{0}; group by the column's number, or rename it",
-                      alias.text));
+      // decode(key) has as many values as the key, and nobody groups by an aggregate.
+      const Expr& meant = expr->is(Expr::Kind::kCall, {"decode"}) && !expr->operands.empty()
+                              ? *expr->operands[0]
+                              : *expr;
+      if (alias.name() != bare.word || same_expression(meant, bare) || has_aggregate(*expr))
+        continue;
+      mistake_ = fmt::format(
+          "GROUP BY {0} means the table's column, and not what the query calls AS {0}; group by "
+          "the column's number, or rename it",
+          alias.text);
     }
   }
   return list.empty() ? list : " GROUP BY " + list;
+}
+
+// SQLite would take an aggregate without such a column for one of an outer query.
+bool Rewriter::has_own_column(const Core& core, const Expr& expr) {
+  if (expr.kind == Expr::Kind::kColumn) return table_column(core, expr) != nullptr;
+  return expr.kind == Expr::Kind::kStar ||
+         std::ranges::any_of(expr.children(),
+                             [&](const Expr* child) { return has_own_column(core, *child); });
+}
+
+// With the checks of single_value.cc. They see only the groups that the query keeps, unless that
+// decision depends on them.
+Result<std::string> Rewriter::having(const syntax::Select& written) {
+  std::string before;
+  std::string after;
+  for (const auto& [expr, in_having] : ungrouped_in(written, *core_->written)) {
+    if ((&written == tested_ && !in_having) || !has_own_column(*core_, *expr)) continue;
+    const Meanwhile once_more(quoted_names_, {});
+    std::vector<Term> terms;
+    if (expr->kind != Expr::Kind::kStar) terms.push_back(TRY(expression(*expr)));
+    for (const Item& item : core_->items) {
+      if (expr->kind == Expr::Kind::kStar && item.written == nullptr) terms.push_back(item.term);
+    }
+    for (const Term& term : terms) {
+      const std::string_view label = expr->kind == Expr::Kind::kStar ? term.name : expr->text;
+      base::append_listed(in_having ? before : after,
+                          fmt::format("moldau_grouped(moldau_varies({}), x'{}')", term.grouped(),
+                                      base::to_hex(base::as_bytes(label))),
+                          " AND ");
+    }
+  }
+  if (before.empty() && after.empty()) return clause("HAVING", core_->written->having);
+  if (core_->written->having != nullptr)
+    base::append_listed(before, TRY(clause("(", core_->written->having)) + ")", " AND ");
+  if (!after.empty()) base::append_listed(before, after, " AND ");
+  return " HAVING " + before;
 }
 
 Result<std::string> Rewriter::order_by(const syntax::Select& written, Core& core) {
@@ -200,7 +249,7 @@ Result<std::string> Rewriter::order_by(const syntax::Select& written, Core& core
   std::string list;
   for (const auto& [expr, way] : written.order) {
     const auto [term, item] = TRY(key_of(*expr, true));
-    const Term sorted = comparisons_->among_itself(term, Asked::kOrder);
+    const Term sorted = comparisons_->among_itself(term, Asked::kOrder, sorting_of(written, way));
     const std::string key = term.small ? "NULL" : sorted.ordered();
     // A key sorts faster than a box, but computes the value once more.
     if (item != nullptr && term.collation.empty() &&
@@ -235,7 +284,8 @@ Result<std::string> Rewriter::compound_order_by(const syntax::Select& written,
     }
     std::string_view collation = collation_of(*expr);
     if (!index || (!collation.empty() && columns[*index].boxed)) return not_understood(expr->text);
-    const Term sorted = comparisons_->among_itself(columns[*index], Asked::kOrder);
+    const Term& sorted = columns[*index];
+    comparisons_->among_rows(sorted, Asked::kOrder, sorting_of(written, way));
     if (collation.empty() && sorted.holds == Term::Holds::kBytes && sorted.collation.empty())
       collation = kBoxCollation;
     base::append_listed(list, fmt::format("{}{}{}{}", *index + 1,
@@ -280,7 +330,22 @@ Result<void> Rewriter::read_values(Core& core) {
   return {};
 }
 
-Result<void> Rewriter::read_core(Core& core) {
+void Rewriter::compare_rows(std::span<const Core> cores, std::span<const Term> columns) {
+  const auto without_affinity = [](Term term) {
+    term.affinity = Term::Affinity::kNone;
+    return term;
+  };
+  for (std::size_t i = 0; i < columns.size(); ++i) {
+    comparisons_->among_rows(columns[i], Asked::kEquality);
+    for (const Core& core : cores) {
+      if (core.written->compound != "except" && core.written->compound != "intersect") continue;
+      comparisons_->add(without_affinity(cores[0].items[i].term),
+                        without_affinity(core.items[i].term), Asked::kEquality);
+    }
+  }
+}
+
+Result<void> Rewriter::read_core(const syntax::Select& written, Core& core) {
   const Meanwhile within(core_, &core);
   if (!core.written->rows.empty()) return read_values(core);
   TRY(read_tables(core));
@@ -288,7 +353,7 @@ Result<void> Rewriter::read_core(Core& core) {
   core.behind_items = TRY(from_clause());
   core.behind_items += TRY(clause("WHERE", core.written->where));
   core.behind_items += TRY(group_by());
-  core.behind_items += TRY(clause("HAVING", core.written->having));
+  core.behind_items += TRY(having(written));
   return {};
 }
 
@@ -300,7 +365,7 @@ Result<Rewriter::Select> Rewriter::select(const syntax::Select& written, CommonT
   std::vector<Core> cores;
   for (const syntax::Core& one : written.cores) {
     Core core{.written = &one, .outer = core_};
-    TRY(read_core(core));
+    TRY(read_core(written, core));
     cores.push_back(std::move(core));
     // What the later parts of a recursion will add is not known yet, and a box holds anything.
     if (defined != nullptr && cores.size() == 1) {
@@ -310,10 +375,7 @@ Result<Rewriter::Select> Rewriter::select(const syntax::Select& written, CommonT
   const bool only_read = outermost && cores.size() == 1 && !written.cores[0].distinct;
   Select found{.columns =
                    TRY(columns_of(cores, defined != nullptr && defined->recursive, !only_read))};
-  if (std::ranges::any_of(written.cores, compares_rows)) {
-    for (const Term& one : found.columns)
-      std::ignore = comparisons_->among_itself(one, Asked::kEquality);
-  }
+  if (std::ranges::any_of(written.cores, compares_rows)) compare_rows(cores, found.columns);
   std::string end = TRY(cores.size() == 1 ? order_by(written, cores[0])
                                           : compound_order_by(written, cores, found.columns));
   if (!end.empty()) end.insert(0, " ORDER BY ");
@@ -358,7 +420,11 @@ Result<Rewriter::Select> Rewriter::subquery(const syntax::Select& written, Commo
 
 Result<Rewritten> Rewriter::query(const syntax::Select& written) {
   Select found = TRY(select(written, nullptr, true));
-  Rewritten rewritten{.sql = std::move(found.sql), .warnings = std::move(warnings_)};
+  if (!quoted_names_.empty()) {
+    const std::string_view quoted = quoted_names_[0]->text;
+    mistake_ = quoted_name_advice(quoted.substr(1, quoted.size() - 2));
+  }
+  Rewritten rewritten{.sql = std::move(found.sql), .mistake = std::move(mistake_)};
   for (const Term& column : found.columns) {
     rewritten.loose.push_back(column.is_typed());
     rewritten.forms.push_back(form_of_column(column));

@@ -3,6 +3,7 @@
 // everything else. Its tables, joins and conditions on bare columns stay as they are. Pure.
 #pragma once
 
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -27,14 +28,15 @@ struct Rewritten {
   // `sql` do not have their original names.
   std::vector<bool> loose;
   std::vector<ColumnForm> forms;
-  std::vector<std::string> warnings;  // about names that mean something else than they seem to
+  std::optional<std::string> mistake;  // a name means something else than it seems to
 };
 
 // Rewrites a query that SQLite has already accepted. The error says which part of the query the
-// rewriter does not understand.
+// rewriter does not understand. `all_latest` says that each topic but the first has only one row
+// for each key.
 [[nodiscard]] Result<Rewritten> rewrite_query(const syntax::Tree& tree,
                                               std::span<const base::TopicName> topics,
-                                              Comparisons& comparisons);
+                                              Comparisons& comparisons, bool all_latest = false);
 // Parses and rewrites a single expression that names no column.
 [[nodiscard]] Result<Term> rewrite_expression(std::string_view sql, Comparisons& comparisons);
 

@@ -195,6 +195,8 @@ Result<Term> Rewriter::column(const Expr& written) {
                 .origin = Term::Origin::kLiteral};
   }
   if (bare && written.text.starts_with('"') && written.text.ends_with('"') && !name.contains(':')) {
+    // A path or a format is no name.
+    if (!name.starts_with('$') && !name.contains('%')) quoted_names_.push_back(&written);
     return comparisons_->literal(written.text, name);
   }
   return not_understood(written.text);

@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "base/text.h"
 #include "sql/internal/null_order.h"
+#include "sql/internal/query_checks.h"
 #include "sql/internal/rewriter.h"
 
 namespace moldau::sql::internal {
@@ -60,7 +61,13 @@ Result<Term> Rewriter::expression(const Expr& whole) {
   Term term;
   for (; !chain.empty(); chain.pop_back()) {
     const Expr& expr = *chain.back();
+    // As in key = "ann" and value ->> "stake".
+    const bool takes_text =
+        expr.has_left() && !term.constant &&
+        !expr.is(Expr::Kind::kOperator, {"+", "-", "*", "/", "%", "||", "and", "or"});
     term = TRY(expr.has_left() ? operation(expr, std::move(term)) : operand(expr));
+    for (std::size_t i = 1; takes_text && i < expr.operands.size() && !quoted_names_.empty(); ++i)
+      std::erase(quoted_names_, expr.operands[i]);
     term.written = expr.text;
     if (term.sql.size() > kRewrittenBytesMax) return not_understood(expr.text);
     if (!term.collates && collations_.size() > collations_before) {
@@ -114,13 +121,18 @@ Result<Term> Rewriter::binary(const std::string& sign, const Term& left, const T
   const auto both_in = [&](Form form) {
     return fmt::format("{} {} {}", left.in(form), sign, right.in(form));
   };
-  if (sign == "-" && (left.unit != Term::Unit::kNone || right.unit != Term::Unit::kNone)) {
-    const Term later = comparisons_->watched(left);
-    const Term earlier = comparisons_->watched(right);
+  const bool of_fields = comparisons_->may_meet_times && !left.constant && !right.constant;
+  if (sign == "-" &&
+      (left.unit != Term::Unit::kNone || right.unit != Term::Unit::kNone || of_fields)) {
+    const Term later = comparisons_->watched(comparisons_->counted(left, right.sql));
+    const Term earlier = comparisons_->watched(comparisons_->counted(right, left.sql));
     comparisons_->add(later, earlier, Asked::kDifference);
     return computed_term(later, '-', earlier);
   }
-  if (is({"+", "-", "*", "/", "%"})) return computed_term(left, sign[0], right);
+  if (is({"+", "-", "*", "/", "%"})) {
+    return computed_term(comparisons_->counted(left, right.sql), sign[0],
+                         comparisons_->counted(right, left.sql));
+  }
   if (is({"&", "|", "<<", ">>"})) return Term::integer(both_in(Form::kWhole));
   if (is({"<", "<=", ">", ">="})) return order_term(*comparisons_, left, sign, right);
   if (is({"=", "=="})) return Term::integer(equality_of(*comparisons_, left, right));
@@ -191,23 +203,34 @@ Result<Term> Rewriter::operand(const Expr& expr) {
     default:
       break;
   }
-  if (expr.select != nullptr) {
-    const Select inner = TRY(subquery(*expr.select));
-    if (expr.kind == Expr::Kind::kExists) return Term::integer("EXISTS " + inner.sql);
-    if (inner.columns.size() > 1) return Term{.parts = inner.columns, .parts_from = inner.sql};
-    const Term& only = inner.columns[0];
-    return Term{.holds = only.holds,
-                .sql = inner.sql,
-                .affinity = only.affinity,
-                .seen = only.seen,
-                .origin = only.origin,
-                .unit = only.unit,
-                .may_be_numeric = only.may_be_numeric};
-  }
+  if (expr.select != nullptr) return subquery_term(expr);
   std::vector<Term> parts = TRY(expressions(expr.operands));
   if (expr.kind == Expr::Kind::kCast)
     return cast_term(parts[0], expr.word, std::span(parts).subspan(1));
   return parts.size() == 1 ? parts[0].bracketed() : Term{.parts = std::move(parts)};
+}
+
+Result<Term> Rewriter::subquery_term(const Expr& expr) {
+  const bool exists = expr.kind == Expr::Kind::kExists;
+  const Meanwhile within(tested_, exists ? expr.select : nullptr);
+  Select inner = TRY(subquery(*expr.select));
+  if (exists) return Term::integer("EXISTS " + inner.sql);
+  if (inner.columns.size() > 1) return Term{.parts = inner.columns, .parts_from = inner.sql};
+  const Term& only = inner.columns[0];
+  if (takes_first_of_many(*expr.select, all_latest_)) {
+    // The check of single_value.cc. A bare column keeps its affinity.
+    inner.sql = fmt::format(
+        "(SELECT {0} FROM (SELECT {0}, moldau_varies({0}) AS moldau_several FROM {1}) WHERE "
+        "moldau_one_row(moldau_several))",
+        only.sql, inner.sql);
+  }
+  return Term{.holds = only.holds,
+              .sql = inner.sql,
+              .affinity = only.affinity,
+              .seen = only.seen,
+              .origin = only.origin,
+              .unit = only.unit,
+              .may_be_numeric = only.may_be_numeric};
 }
 
 Result<Term> Rewriter::case_of(const Expr& expr) {
@@ -239,6 +262,8 @@ Result<Term> Rewriter::case_of(const Expr& expr) {
 Result<Term> Rewriter::call(const Expr& expr) {
   TermCall made{.name = expr.word, .distinct = expr.distinct};
   made.arguments = TRY(expressions(expr.operands));
+  if (expr.is(Expr::Kind::kCall, {"sum", "total", "avg", "median"}) && !made.arguments.empty())
+    made.arguments[0] = comparisons_->counted(made.arguments[0], {});
   const Meanwhile apart(collations_, {});
   std::string list;
   for (const syntax::Ordering& one : expr.order) {

@@ -177,6 +177,7 @@ TEST(Rewrite, KeepsKeysApartThatSpellOneInstant) {
                             "SELECT count(DISTINCT lower(key)), count(DISTINCT coalesce(key, '')), "
                             "sum(trim(key) = '2026-01-31') FROM t"),
             "2|2|1");
+  source.tolerant = true;
   for (const char* text : {"key || ''", "'' || key", "key || max(value ->> 'no' IS NULL, '')",
                            "concat('', key)", "substr(key, 1)", "replace(key, 'x', '')",
                            "printf('%s', key)", "nullif(key, '')", "regexp_extract(key, '.*')"}) {
@@ -262,12 +263,12 @@ TEST(Rewrite, ReadsAllRowsOfASubqueryInTwoBrackets) {
 
 TEST(Rewrite, ChecksAQueryThatItCannotRewrite) {
   auto source = testing::with_values({"1", "2"});
-  EXPECT_EQ(
-      testing::answer(source, "SELECT a.key, count(*) FROM t a JOIN (t b JOIN t c ON 1) ON 1"),
-      "NULL|8");
-  ASSERT_EQ(source.notices.size(), 2U);
+  const std::string from = "count(*) FROM t a JOIN (t b JOIN t c ON 1) ON 1";
+  EXPECT_SAYS(testing::answer(source, "SELECT a.key, " + from),
+              "refused: a.key is neither grouped");
+  EXPECT_EQ(testing::answer(source, "SELECT " + from), "8");
+  ASSERT_EQ(source.notices.size(), 1U);
   EXPECT_SAYS(source.notices[0], "a join in brackets");
-  EXPECT_SAYS(source.notices[1], "neither grouped");
 }
 
 TEST(Rewrite, LimitsWhatItRepeats) {
@@ -277,7 +278,7 @@ TEST(Rewrite, LimitsWhatItRepeats) {
   EXPECT_FALSE(rewrite_query(*syntax::parse_query(sql += ")"), {}, comparisons));
 }
 
-TEST(Rewrite, WarnsOfAllElse) {
+TEST(Rewrite, WarnsOfOrRejectsAllElse) {
   for (const auto& [sql, part] : QueriesAndRows{
            {"sqrt(a)", "goes into sqrt() as a double"},
            {"stddev(id)", "goes into stddev()"},
@@ -330,6 +331,7 @@ std::string without_scales(const std::string& rows) {
 class BesideSqlite {
  public:
   BesideSqlite() : plain_(*open_database()) {
+    source_.tolerant = true;
     source_.add_topic("t", 1);
     std::string sql = "CREATE TABLE t(offset INTEGER, key TEXT, value TEXT);";
     int offset = 0;

@@ -14,8 +14,9 @@ class Rewriter {
  public:
   using Expr = syntax::Expr;
 
-  Rewriter(std::span<const base::TopicName> topics, Comparisons& comparisons)
-      : topics_(topics), comparisons_(&comparisons) {}
+  Rewriter(std::span<const base::TopicName> topics, Comparisons& comparisons,
+           bool all_latest = false)
+      : topics_(topics), comparisons_(&comparisons), all_latest_(all_latest) {}
 
   [[nodiscard]] Result<Rewritten> query(const syntax::Select& written);
   [[nodiscard]] Result<Term> expression(const Expr& whole);
@@ -100,13 +101,16 @@ class Rewriter {
                                         CommonTable* defined = nullptr);
   [[nodiscard]] Result<Select> select(const syntax::Select& written, CommonTable* defined,
                                       bool outermost);
-  [[nodiscard]] Result<void> read_core(Core& core);
+  [[nodiscard]] Result<void> read_core(const syntax::Select& written, Core& core);
   [[nodiscard]] Result<void> read_values(Core& core);
   [[nodiscard]] Result<std::vector<Item>> items();
   [[nodiscard]] static std::optional<std::size_t> item_named(const Core& core, const Expr& key,
                                                              bool by_alias);
   [[nodiscard]] Result<Key> key_of(const Expr& key, bool by_alias);
   [[nodiscard]] Result<std::string> group_by();
+  [[nodiscard]] static bool has_own_column(const Core& core, const Expr& expr);
+  [[nodiscard]] Result<std::string> having(const syntax::Select& written);
+  void compare_rows(std::span<const Core> cores, std::span<const Term> columns);
   [[nodiscard]] Result<std::string> order_by(const syntax::Select& written, Core& core);
   [[nodiscard]] Result<std::string> compound_order_by(const syntax::Select& written,
                                                       std::span<Core> cores,
@@ -141,6 +145,7 @@ class Rewriter {
   [[nodiscard]] Result<void> afford(const Term& term, std::size_t copies = 1);
   [[nodiscard]] Result<std::vector<Term>> expressions(std::span<const Expr* const> list);
   [[nodiscard]] Result<Term> operand(const Expr& expr);
+  [[nodiscard]] Result<Term> subquery_term(const Expr& expr);
   [[nodiscard]] Result<Term> prefixed(const Expr& expr);
   // The next three take the first operand, already rewritten, as `left`.
   [[nodiscard]] Result<Term> operation(const Expr& expr, Term left);
@@ -152,12 +157,16 @@ class Rewriter {
 
   std::span<const base::TopicName> topics_;
   Comparisons* comparisons_;
+  bool all_latest_;
+  const syntax::Select* tested_ = nullptr;  // by the innermost EXISTS, which reads no column
   Core* core_ = nullptr;
   With* with_ = nullptr;
   // The collations named so far in this subquery. The first one within an expression applies to the
   // whole expression.
   std::vector<std::string> collations_;
-  std::vector<std::string> warnings_;
+  std::optional<std::string> mistake_;
+  // The names in double quotes that are no columns, unless they stand where text is expected.
+  std::vector<const Expr*> quoted_names_;
   std::size_t work_bytes_ = 0;
   int depth_ = 0;
   int labels_ = 0;

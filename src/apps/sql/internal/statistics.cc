@@ -97,7 +97,8 @@ class Sum {
 
   void change(const Typed& value, int sign) {
     const std::optional<ShortNumber> few = ShortNumber::of(value);
-    few ? change(*few, sign) : change(what_->arithmetic->number_of(value), sign);
+    few ? change(*few, sign)
+        : change(what_->arithmetic->number_of(value, what_->division == 0), sign);
   }
 
   void change(const ShortNumber& few, int sign) {

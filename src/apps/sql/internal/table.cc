@@ -43,6 +43,11 @@ std::size_t index_of(base::PartitionIndex partition) {
   return static_cast<std::size_t>(partition.value());
 }
 
+std::optional<serde::SchemaName> key_schema_of(const Row& row) {
+  if (!row.record.key) return std::nullopt;
+  return schema_client::schema_named_by({*row.record.key, schema_header_of(row, kKey)});
+}
+
 // The version that counts, unless it deletes the key.
 std::shared_ptr<const Versions> newest_of(const Versions& versions) {
   const auto newest = std::ranges::max_element(versions, {}, [](const KeptRow& version) {
@@ -191,29 +196,50 @@ void Table::warn_of_rescans() {
       " again and again; a join by = on a column or a field would use an index");
 }
 
-// Compaction and the brokers' index go by the bytes of a key too.
-void Table::warn_of_key_schemas(const Row& row) {
-  if (!row.record.key || told_of_key_schemas_ || key_schemas_.size() == kKeySchemasMax) return;
-  const schema_client::Encoded key{*row.record.key, schema_header_of(row, kKey)};
-  const std::optional<serde::SchemaName> name = schema_client::schema_named_by(key);
-  if (!name || key_schemas_.contains(*name)) return;
-  key_schemas_[*name] = schema_client::may_be_number(key) ? base::as_text(key.bytes) : "";
-  if (key_schemas_.size() == 1) return;
-  std::vector<std::string> names;
-  for (const auto& [schema, unsure] : key_schemas_) {
+void Table::note_key_schema(const Row& row) {
+  const std::optional<serde::SchemaName> name = key_schema_of(row);
+  if (!name || (key_schemas_.size() == kKeySchemasMax && !key_schemas_.contains(*name))) return;
+  const auto [entry, added] = key_schemas_.try_emplace(*name);
+  const schema_client::Encoded key{row.record.key.value_or(base::Bytes()),
+                                   schema_header_of(row, kKey)};
+  if (added && schema_client::may_be_number(key))
+    entry->second.unsure_key = base::as_text(key.bytes);
+  const bool revives = row.record.value && !std::exchange(entry->second.live, true);
+  key_schemas_changed_ = key_schemas_changed_ || added || revives;
+}
+
+// Compaction and the brokers' index go by the bytes of a key too. The table is right if all keys of
+// the older schemas are deleted.
+Result<void> Table::check_key_schemas() {
+  if (!key_schemas_changed_ || key_schemas_.size() < 2) return {};
+  std::vector<serde::SchemaName> names;
+  for (const auto& [name, schema] : key_schemas_) {
     std::string json;
-    if (unsure.empty() ||
-        context_->source->decode(base::as_bytes(unsure), std::nullopt, json).value_or(false)) {
-      names.push_back(serde::describe(schema));
+    if (schema.unsure_key.empty() ||
+        context_->source->decode(base::as_bytes(schema.unsure_key), std::nullopt, json)
+            .value_or(false)) {
+      names.push_back(name);
     }
   }
-  if (names.size() < 2) return;
-  told_of_key_schemas_ = true;
-  context_->observer->notice(
-      "warning: the keys of topic " + topic_.value() + " name the schemas with the " + names[0] +
-      " and the " + names[1] +
-      ". Its newest records are found by the bytes of their keys, so one key may count once for "
-      "each schema; read the topic itself, and group by the fields of decode(key)");
+  if (names.size() > 1) {
+    for (auto& [name, schema] : key_schemas_) schema.live = false;
+    const std::unique_ptr<Rows> rows = TRY(copy_->open({}));
+    while (const Row* row = TRY(rows->next())) note_key_schema(*row);
+  }
+  const auto is_live = [this](const serde::SchemaName& name) { return key_schemas_[name].live; };
+  const auto first = std::ranges::find_if(names, is_live);
+  // A tombstone of a later id may be meant for a key of the first. GUIDs have no order.
+  const auto other = std::find_if(first, names.end(), [&](const serde::SchemaName& name) {
+    return name != *first && (is_live(name) || std::holds_alternative<std::int32_t>(name));
+  });
+  key_schemas_changed_ = other != names.end();
+  if (other == names.end()) return {};
+  return fail(ErrorKind::kMistake,
+              "the keys of topic " + topic_.value() + " name the schemas with the " +
+                  serde::describe(*first) + " and the " + serde::describe(*other) +
+                  ". Its newest records are found by the bytes of their keys, so one key may count "
+                  "once for each schema; write a tombstone for each key of the older schema, or "
+                  "read the topic itself and group by the fields of decode(key)");
 }
 
 Result<std::unique_ptr<Rows>> Table::scan(const Filter& filter) {
@@ -262,7 +288,7 @@ Result<void> Table::update_copy() {
     TRY(copied);
     copy_complete_ = true;
   }
-  return {};
+  return check_key_schemas();
 }
 
 // After a failure it goes on where it was.
@@ -282,7 +308,7 @@ Result<void> Table::copy_to_ends() {
   Scan rows(*this, std::move(ranges), std::nullopt);
   std::vector<std::optional<ProbeHash>> hashes;
   while (const Row* row = TRY(rows.next())) {
-    if (kind_ == Kind::kLatest) warn_of_key_schemas(*row);
+    if (kind_ == Kind::kLatest) note_key_schema(*row);
     hashes.clear();
     for (const Probe& probe : probes_) {
       hashes.push_back(TRY(context_->probes->hash_of(topic_, *row, probe)));
@@ -300,6 +326,7 @@ Result<void> Table::forget_lost(const Extent& now) {
       context_->observer->notice("topic " + topic_.value() + " was truncated; it is copied afresh");
     }
     copy_.reset();
+    key_schemas_.clear();
     copy_complete_ = false;
     clear_cache();
     starts_ = now.starts;

@@ -90,7 +90,8 @@ class Table {
   [[nodiscard]] Result<std::vector<Found>> latest_of(const std::vector<std::string>& keys);
   void remember(const std::string& key, Found found);
   void warn_of_rescans();
-  void warn_of_key_schemas(const Row& row);
+  void note_key_schema(const Row& row);
+  [[nodiscard]] Result<void> check_key_schemas();
 
   Context* context_;
   base::TopicName topic_;
@@ -112,9 +113,12 @@ class Table {
   std::unique_ptr<LocalCopy> copy_;
   Offsets copied_to_;
   bool copy_complete_ = false;
-  // The schemas that keys have named, each with its first key if that may be a Java long instead.
-  std::map<serde::SchemaName, std::string> key_schemas_;
-  bool told_of_key_schemas_ = false;
+  struct KeySchema {
+    std::string unsure_key;  // its first key, if that may be a Java long instead
+    bool live = false;       // one of its keys may not be deleted
+  };
+  std::map<serde::SchemaName, KeySchema> key_schemas_;  // that keys have named
+  bool key_schemas_changed_ = false;
 };
 
 }  // namespace moldau::sql::internal

@@ -117,7 +117,8 @@ Term extreme_call(Comparisons& comparisons, TermCall call) {
   if (all.size() == 1) all[0] = comparisons.among_itself(all[0], asked);
   std::vector<Term> bare;
   for (std::size_t i = 0; all.size() > 1 && i < all.size(); ++i) {
-    all[i] = comparisons.watched(all[i]);
+    all[i] = comparisons.watched_beside(
+        all[i], i == 0 ? std::span(all).subspan(1) : std::span(all).first(1), asked);
     bare.emplace_back(all[i]).affinity = Term::Affinity::kNone;
     if (i > 0) comparisons.add(bare[0], bare[i], asked);
   }

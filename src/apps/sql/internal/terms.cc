@@ -149,8 +149,8 @@ Sides spelled(const Term& left, const Term& right, Asked asked, bool uniform) {
 Sides compared(Comparisons& comparisons, const Term& left, const Term& right, Asked asked,
                bool uniform) {
   if (right.parts.empty()) {
-    const Term a = comparisons.watched(left);
-    const Term b = comparisons.watched(right);
+    const Term a = comparisons.watched_beside(left, {&right, 1}, asked);
+    const Term b = comparisons.watched_beside(right, {&left, 1}, asked);
     comparisons.add(a, b, asked);
     if (comparisons.may_meet_times && a.collation.empty() && b.collation.empty()) {
       if (may_differ_as_times(a, b, asked) || may_differ_as_times(b, a, asked) ||
@@ -312,12 +312,20 @@ bool have_one_left(std::span<const Sides> all) {
 
 std::vector<Sides> sides_of(Comparisons& comparisons, const Term& left,
                             std::span<const Term> others, Asked asked) {
+  Term side = left.parts.empty() ? comparisons.watched_beside(left, others, asked) : left;
+  for (std::size_t i = 0; i < side.parts.size(); ++i) {
+    std::vector<Term> column;
+    for (const Term& other : others) {
+      if (i < other.parts.size()) column.push_back(other.parts[i]);
+    }
+    side.parts[i] = comparisons.watched_beside(side.parts[i], column, asked);
+  }
   std::vector<Sides> all;
-  for (const Term& other : others) all.push_back(compared(comparisons, left, other, asked, false));
+  for (const Term& other : others) all.push_back(compared(comparisons, side, other, asked, false));
   const auto has_affinity = [](const Term& one) { return one.affinity != Affinity::kNone; };
   if (have_one_left(all) || std::ranges::any_of(others, has_affinity)) return all;
   all.clear();
-  for (const Term& other : others) all.push_back(compared(comparisons, left, other, asked, true));
+  for (const Term& other : others) all.push_back(compared(comparisons, side, other, asked, true));
   return all;
 }
 

@@ -112,8 +112,8 @@ struct Term {
 };
 
 // --- Comparisons ---------------------------------------------------------------------------------
-// Each of these registers the terms that it compares in `comparisons` (comparisons.h), which warns
-// if the two sides hold mismatched kinds of values.
+// Each of these registers the terms that it compares in `comparisons` (comparisons.h), which judges
+// whether the two sides hold mismatched kinds of values.
 
 enum class Asked : std::uint8_t { kEquality, kOrder, kDifference };
 // The SQL of two operands, in a form in which SQLite's own comparison gives the right result.

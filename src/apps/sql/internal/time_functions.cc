@@ -1,6 +1,6 @@
 // SQLite's functions of dates count days or seconds, round to the millisecond, and let a month run
-// over into the next. These hand them arguments for which they are right, and warn of a guess, of
-// lost digits and of NULL.
+// over into the next. These hand them arguments for which they are right, and warn of a guess and
+// of lost digits. A NULL for what looks like a time is a mistake.
 #include <algorithm>
 #include <chrono>
 #include <cmath>
@@ -121,6 +121,14 @@ bool cut_to_milliseconds(std::string& time) {
   return lost;
 }
 
+// For text that is no time. Text without digits, or with zeros alone, may stand for none.
+void report_no_time(Functions& functions, std::string_view subject, std::string_view time,
+                    const std::string& text) {
+  if (functions.expects_no_times || time.find_first_of("123456789") == time.npos)
+    return functions.warn(subject, text);
+  functions.reject(Blame::kRecord, text);
+}
+
 // Spells a time so that SQLite reads it as comparisons do. True if digits are lost.
 bool respell_time(Functions& functions, std::string& time) {
   const std::optional<Instant> instant = instant_of(time);
@@ -133,8 +141,9 @@ bool respell_time(Functions& functions, std::string& time) {
   } else if (!instant && begins_with_day(time) &&
              !instant_of(std::string_view(time).substr(0, 10))) {
     // SQLite lets each month have 31 days.
-    functions.warn("no such day", "the calendar has no day " + excerpt_of(time) +
-                                      ", and it may count for the next month");
+    report_no_time(functions, "no such day", time,
+                   "the calendar has no day " + excerpt_of(time) +
+                       "; leave such rows out, or correct them with replace()");
   }
   return cut_to_milliseconds(time);
 }
@@ -192,14 +201,16 @@ class DateFunction {
     const bool cuts =
         would_warn_of_cut(call) && has_fraction(number.has_value(), lost) && !shows_fraction(call);
     if (unknown_zone_ && (has_any_word("localtime") || has_any_word("utc"))) {
-      warn("zone", call,
-           "is in UTC: the zone in TZ is unknown; check its name, and install tzdata");
+      functions_->reject(Blame::kQuery,
+                         described(call) +
+                             " would be in UTC: the zone in TZ is unknown; check its name, and "
+                             "install tzdata");
     }
     TRY(keep_within_months());
     if (time_at_ > 0 && !call.arguments.empty()) words_.emplace(words_.begin(), call.text(0));
     sqlite3_stmt* own = TRY(bound(name_ + "(", words_.size()));
     if (!TRY(functions_->give_builtin(own, call.result))) {
-      warn(name_, call, why_null(call, number.value_or(0)));
+      TRY(report_null(call, number.value_or(0)));
     } else if (cuts) {
       warns_of_cut_ = false;
       warn("cut", call,
@@ -332,7 +343,7 @@ class DateFunction {
 
   // The first in the format of strftime(), as "%V"; empty if SQLite knows all.
   [[nodiscard]] std::string unknown_conversion(const Call& call) const {
-    if (time_at_ == 0 || call.arguments.empty() || functions_->has_warned(name_)) return {};
+    if (time_at_ == 0 || call.arguments.empty()) return {};
     const Result<sqlite3_stmt*> own = functions_->builtin("strftime(?, 0)");
     const std::string_view format = call.text(0);
     for (std::size_t at = format.find('%'); own && at != format.npos;
@@ -363,13 +374,32 @@ class DateFunction {
            "the command with TZ=Europe/Prague and write 'localtime'";
   }
 
-  void warn(std::string_view subject, const Call& call, const std::string& rest) {
-    if (functions_->has_warned(subject)) return;
+  // A format or modifier that gives NULL for the present is wrong, whatever the time is.
+  Result<void> report_null(const Call& call, double number) {
+    const std::string_view time = call.arguments.size() > time_at_ ? call.text(time_at_) : "";
+    if (words_.size() > time_at_) words_[time_at_] = "now";
+    for (const char* unit : {"unixepoch", "auto", "julianday"}) {
+      if (has_word(time_at_ + 1, unit)) words_[time_at_ + 1] = "+0 days";
+    }
+    sqlite3_stmt* own = TRY(bound(name_ + "(", words_.size()));
+    const bool fails_always = !TRY(functions_->text_of_builtin(own)).has_value();
+    const std::string text = described(call) + " " + why_null(call, number);
+    fails_always ? functions_->reject(Blame::kRecordUnlessFirst, text)
+                 : report_no_time(*functions_, name_, time, text);
+    return {};
+  }
+
+  [[nodiscard]] std::string described(const Call& call) const {
     std::string list;
     for (std::size_t i = 0; i < call.arguments.size(); ++i) {
       base::append_listed(list, excerpt_of(call.text(i)));
     }
-    std::string text = name_ + "(" + list + ") " + rest;
+    return name_ + "(" + list + ")";
+  }
+
+  void warn(std::string_view subject, const Call& call, const std::string& rest) {
+    if (functions_->has_warned(subject)) return;
+    std::string text = described(call) + " " + rest;
     if (deferred_ == nullptr || subject != "cut") return functions_->warn(subject, text);
     *deferred_ = std::move(text);
   }
@@ -455,9 +485,12 @@ Result<void> time_bucket(Functions& functions, std::string_view name, const Call
   } else {
     const TimeUnit unit = unit_of_time(functions, name, call.text(1), *ms);
     if (unit == TimeUnit::kJulianDays) ms = std::round((*ms - kJulianDayOf1970) * kDayMs);
-    if (unit == TimeUnit::kSeconds && !functions.has_warned("bucket")) {
-      functions.warn("bucket", "a bucket takes " + excerpt_of(call.text(1)) +
-                                   " for milliseconds since 1970; multiply seconds by 1000");
+    if (unit == TimeUnit::kSeconds) {
+      const std::string text = "a bucket counts milliseconds since 1970, and " +
+                               excerpt_of(call.text(1)) +
+                               " looks like seconds; multiply seconds by 1000";
+      like_recent_time(*ms) ? functions.reject(Blame::kRecordUnlessFirst, text)
+                            : functions.warn("bucket", text);
     }
     if (unit == TimeUnit::kFiner) {
       return fail(ErrorKind::kRecord, fmt::format("a bucket needs milliseconds, not {}: {}",

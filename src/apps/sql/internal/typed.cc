@@ -1,5 +1,6 @@
 #include "sql/internal/typed.h"
 
+#include <algorithm>
 #include <array>
 #include <cmath>
 #include <tuple>
@@ -8,6 +9,7 @@
 
 #include "base/number_text.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "sql/internal/comparisons.h"
 #include "sql/internal/digits.h"
 #include "sql/internal/instant.h"
@@ -39,6 +41,13 @@ std::string_view text_as_shown(const Typed& value, std::string& scratch) {
 // Whether the count of `time` means nothing beside the other value.
 bool needs_its_time(const Typed& time, const Typed& other) {
   return time.is_time() && (other.is_time() ? other.unit != time.unit : other.kind == Kind::kText);
+}
+
+// Whether the number at the text's start, if any, leaves out a digit: as in '1,200' and '$5'.
+bool has_stray_digit(std::string_view text) {
+  const std::size_t end = text.find_first_not_of("0123456789.", text.find_first_not_of(" +-"));
+  return text.find_first_of("0123456789", end) != text.npos ||
+         std::ranges::count(text.substr(0, end), '.') > 1;
 }
 
 bool is_beyond_double(const Typed& value) {
@@ -203,16 +212,27 @@ void Forms::warn(const Typed& value, std::string_view what) {
   functions_->warn(what, fmt::format("{} {}", excerpt_of(spelling_of(value)), what));
 }
 
-void Forms::warn_of_no_number(const Typed& value) {
+void Forms::reject(const Typed& value, std::string_view what) {
+  functions_->reject(Blame::kRecord, fmt::format("{} {}", excerpt_of(spelling_of(value)), what));
+}
+
+void Forms::report_no_number(const Typed& value, bool lenient) {
   if (value.text.starts_with('{'))
-    return warn(value, "is an object, and counts as 0; a field of JSON is value ->> 'name'");
-  if (value.kind == Kind::kJson) {
-    return warn(value,
-                "is JSON as text, and counts as 0; ->> gives the string or the number within it");
+    return reject(value, "is an object, and no number; a field of JSON is value ->> 'name'");
+  if (value.is_json() && value.text != "null") {
+    return reject(value,
+                  "is JSON as text, and no number; ->> gives the string or the number within it");
   }
-  warn(value, instant_of(value.text)
-                  ? "is a time, and counts as the number of its year; unixepoch() gives its seconds"
-                  : "is text that is no number, and counts as 0 or as the digits at its start");
+  if (instant_of(value.text))
+    return reject(value, "is a time, and no number; unixepoch() gives its seconds");
+  // A decimal of Connect in base64 need not have a digit.
+  if (lenient && !has_stray_digit(value.text) && !is_truth_text(value.text) &&
+      !functions_->has_warned("base64")) {
+    return warn(value, "is text that is no number, and counts as 0 or as the digits at its start");
+  }
+  reject(value,
+         "is text that is no number; leave such rows out with WHERE or nullif(), or make a number "
+         "of it with replace() or regexp_extract()");
 }
 
 void Forms::give_box(sqlite3_context* result, const Typed& value) {
@@ -257,6 +277,14 @@ void Forms::give_as_it_is(sqlite3_context* result, Use use, const Typed& value) 
     return sqlite3_result_blob64(result, value.text.data(), value.text.size(), SQLITE_TRANSIENT);
   }
   if (form == Form::kSortKey) {
+    // ALTER TABLE changes the unit of a column, and older records keep theirs.
+    const serde::CountOf unit = value.is_time() && functions_->comparisons != nullptr
+                                    ? functions_->comparisons->unit_of_sort(use.seen)
+                                    : serde::CountOf::kNothing;
+    if (unit != serde::CountOf::kNothing && unit != value.unit) {
+      make_sort_key(made_, {Kind::kDecimal, count_in_unit(value.integer, value.unit, unit)});
+      return give_text(result, made_);
+    }
     if (CountKey key; value.kind == Kind::kInteger && value.integer > 0) {
       return give_text(result, sort_key_of_count(value.integer, key));
     }
@@ -313,7 +341,8 @@ void Forms::give_decimal(sqlite3_context* result, Form form, const Typed& value)
       (form == Form::kDouble && !digits.fits_double())) {
     warn(value, kLosesDigits);
   }
-  if (form == Form::kTruncated || form == Form::kWhole) warn(value, whole ? kIsCut : kIsTooLong);
+  if (form == Form::kTruncated || form == Form::kWhole)
+    whole ? warn(value, kIsCut) : reject(value, kIsTooLong);
   if (form == Form::kDistance) warn(value, kHasNoDistance);
   sqlite3_result_double(result, real);
 }
@@ -322,15 +351,17 @@ void Forms::give_other(sqlite3_context* result, Form form, const Typed& value) {
   if (form == Form::kNumeric || form == Form::kTruncated || form == Form::kWhole) {
     const Digits digits = Digits::of(value.text);
     if (digits.complete) return give(result, form, Typed::number(digits.text));
-    if (form != Form::kNumeric) warn_of_no_number(value);
+    if (form != Form::kNumeric) report_no_number(value, form == Form::kTruncated);
   }
   if (form < Form::kSortKey && (value.kind != Kind::kText || value.text.starts_with(kBoxMark))) {
     return give_box(result, value);
   }
   if (form == Form::kDistance) return give_distance(result, value);
   if (form == Form::kTruth && !Digits::of(value.text).complete) {
-    warn(value,
-         "is text and stands for a condition, where even 'true' is false; compare it with a text");
+    constexpr std::string_view kIsNoCondition =
+        "is text and stands for a condition, where even 'true' is false; compare it with a text";
+    const bool means_false = value.text.empty() || base::same_in_any_case(value.text, "false");
+    means_false ? warn(value, kIsNoCondition) : reject(value, kIsNoCondition);
   }
   if (form == Form::kJson && value.kind != Kind::kText) return give_as_json(result, value.text);
   const bool as_text = form == Form::kDouble || form == Form::kBesideBytes;

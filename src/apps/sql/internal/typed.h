@@ -49,7 +49,7 @@ enum class Form : std::uint8_t {
   // The remaining forms are ordinary SQLite values.
   kSortKey,   // a key that compares and sorts as the value does
   kPlain,     // exact enough for typeof(), and for comparing with an integer below 2^52
-  kTruth,     // a condition; it warns of text that is no number
+  kTruth,     // a condition; it rejects text that is no number
   kText,      // text, with a decimal as its digits; it warns of true and false
   kTime,      // like kText, but a counted time (counted_time.h) as that time
   kDocument,  // like kText, but JSON keeps the marks of its counted times
@@ -118,7 +118,11 @@ class Forms {
   void give(sqlite3_context* result, Use use, const Typed& value);
   // Gives a warning that consists of the value followed by `what`, once for each `what`.
   void warn(const Typed& value, std::string_view what);
-  void warn_of_no_number(const Typed& value);
+  // Rejects the result (Functions::reject()) with such a sentence, as the record's fault.
+  void reject(const Typed& value, std::string_view what);
+  // For text that counts as a number, and is none. `lenient` is for sum() and CAST, where 0 for
+  // 'n/a' and 12 for '12 ms' may be what the query means.
+  void report_no_number(const Typed& value, bool lenient);
 
  private:
   void give_as_it_is(sqlite3_context* result, Use use, const Typed& value);

@@ -16,6 +16,7 @@ using Choices = std::initializer_list<const char*>;
 class TwoWorlds {
  public:
   explicit TwoWorlds(std::uint64_t seed) : rng_(seed), plain_(*open_database()) {
+    source_.tolerant = true;
     run_plain("ATTACH ':memory:' AS latest");
     // Those of SQLite 3.40 lose rows under COLLATE RTRIM.
     run_plain("PRAGMA automatic_index = OFF");

@@ -1,4 +1,5 @@
-// Queries that run and mislead get a warning, and their right forms get none.
+// A query that knows its result to be wrong fails, one that may mislead gets a warning, and their
+// right forms get neither.
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
@@ -34,11 +35,20 @@ void expect_warnings(std::initializer_list<std::pair<const char*, const char*>> 
   }
 }
 
-TEST(Warnings, AreGivenForWhatMisleads) {
-  expect_warnings({
+bool fails(const std::string& said) {
+  return said.contains("error: ") || said.starts_with("refused");
+}
+
+void expect_mistakes(std::initializer_list<std::pair<const char*, const char*>> cases) {
+  for (const auto& [sql, part] : cases) {
+    const std::string said = warnings_of(sql);
+    EXPECT_TRUE(fails(said) && said.contains(part)) << sql << ": " << said;
+  }
+}
+
+TEST(Mistakes, FailTheQuery) {
+  expect_mistakes({
       {R"(SELECT sum("amount") FROM t)", R"("amount" is no column)"},
-      {"SELECT value ->> 'nmae' FROM t", "has the field 'nmae'"},
-      {"SELECT value ->> 'twice' FROM t", "more than once"},
       {"SELECT 1 FROM t WHERE timestamp > unixepoch() - 3600", "looks like seconds"},
       {"SELECT 1 FROM t WHERE timestamp BETWEEN 1769860000 AND 1769869999", "looks like seconds"},
       {"SELECT 1 FROM t WHERE timestamp > strftime('%s', 'now') - 60", "looks like seconds"},
@@ -46,22 +56,14 @@ TEST(Warnings, AreGivenForWhatMisleads) {
       {"SELECT unixepoch() - max(timestamp) FROM t", "looks like seconds"},
       {"SELECT sum(timestamp > '2026-01-31') FROM t", "unixepoch(...) * 1000"},
       {"SELECT iif(timestamp < date('now'), 1, 2) FROM t GROUP BY key", "unixepoch(...) * 1000"},
-      {"SELECT timestamp - value ->> 'sec' FROM t", "'sec' looks like seconds"},
       {"SELECT 1 FROM t WHERE value ->> 'ms' > unixepoch()", "'ms' looks like milliseconds"},
       {"SELECT date('now') - date(timestamp) FROM t", "is a time"},
       {"SELECT 1 FROM t WHERE value ->> 'iso' >= '2026-1-31'", "with times as text"},
       {"SELECT 1 FROM t WHERE value ->> 'sql' < '2026-01-31 7:00'", "with times as text"},
       {"SELECT json_array(date(timestamp)) ->> '$[0]' < 'now' FROM t", "with times as text"},
       {"SELECT 1 FROM t WHERE date(timestamp) = '31.01.2026'", "with times as text"},
-      {"SELECT 1 FROM t WHERE time(value ->> 'local') > '13:00:00'", "fraction of its second"},
       {"SELECT sum(value) FROM t", "value ->> 'name'"},
       {"SELECT max(value) FROM bare", "CAST(value AS DECIMAL) orders"},
-      {"SELECT 1 FROM t, json_each(t.value, '$.legs')", "has the field '$.legs'"},
-      {"SELECT json_array_length(value, '$.legs') FROM t", "has the field '$.legs'"},
-      {"SELECT json_remove(value, '$.n', '$.pan') FROM t", "has the field '$.pan'"},
-      {"SELECT json_replace(value, '$.n', '$.x', '$.pan', 0) FROM t", "has the field '$.pan'"},
-      {"SELECT json_extract(value, '$.n', '$.pan') FROM t", "has the field '$.pan'"},
-      {R"(SELECT json_patch(value, '{"a":{"pan":null}}') FROM t)", "has the field '$.a.pan'"},
       {"SELECT 1 FROM t WHERE value > 9", "CAST(value AS DECIMAL)"},
       {"SELECT 1 FROM t WHERE key = x'61'", "equals no blob"},
       {"SELECT 1 FROM t WHERE value ->> 's' > 100", "'s' holds text"},
@@ -77,12 +79,53 @@ TEST(Warnings, AreGivenForWhatMisleads) {
       {"SELECT 1 FROM t WHERE value ->> 'tags' = 'a'", "holds arrays"},
       {"SELECT 1 FROM t a JOIN t b ON a.value ->> 'n' = b.value ->> 's'", "'n' holds numbers"},
       {"SELECT max(value ->> 's') FROM t GROUP BY partition + 1", "'10' comes before '9'"},
-      {"SELECT key FROM t ORDER BY value ->> 's'", "'10' comes before '9'"},
       {"SELECT key FROM t ORDER BY value ->> 's' DESC LIMIT 1", "'10' comes before '9'"},
       {"SELECT count(*) FROM t GROUP BY value ->> 'mixed'", "with and without quotes"},
       {"WITH m AS MATERIALIZED (SELECT value ->> 's' AS s FROM t) SELECT s < 5 FROM m",
        "holds text"},
       {"SELECT avg(value ->> 'name') FROM t", "text that is no number"},
+  });
+}
+
+TEST(Warnings, AreGivenForWhatMisleads) {
+  expect_warnings({
+      {"SELECT value ->> 'nmae' FROM t", "has the field 'nmae'"},
+      {"SELECT value ->> 'twice' FROM t", "more than once"},
+      {"SELECT timestamp - value ->> 'sec' FROM t", "'sec' looks like seconds"},
+      {"SELECT 1 FROM t WHERE time(value ->> 'local') > '13:00:00'", "fraction of its second"},
+      {"SELECT 1 FROM t, json_each(t.value, '$.legs')", "has the field '$.legs'"},
+      {"SELECT json_array_length(value, '$.legs') FROM t", "has the field '$.legs'"},
+      {"SELECT json_remove(value, '$.n', '$.pan') FROM t", "has the field '$.pan'"},
+      {"SELECT json_replace(value, '$.n', '$.x', '$.pan', 0) FROM t", "has the field '$.pan'"},
+      {"SELECT json_extract(value, '$.n', '$.pan') FROM t", "has the field '$.pan'"},
+      {R"(SELECT json_patch(value, '{"a":{"pan":null}}') FROM t)", "has the field '$.a.pan'"},
+      {"SELECT key FROM t ORDER BY value ->> 's'", "'10' comes before '9'"},
+  });
+}
+
+TEST(Mistakes, FailTheQueryWhereOtherDialectsRefuse) {
+  expect_mistakes({
+      {"SELECT value ->> 'name' AS key, count(*) FROM t GROUP BY key", "the table's column"},
+      {"SELECT key FROM t GROUP BY key HAVING count(*) > '0'", "compared with text"},
+      {"SELECT 1 FROM t WHERE substr(key, 1, 1) = 9", "compared with text"},
+      {"SELECT 1 FROM t WHERE value ->> 'n' IN ('5', 6, 7)", "'n' holds numbers"},
+      {"SELECT lag(value ->> 's') OVER (ORDER BY offset) > 5 FROM t", ") holds text"},
+      {"SELECT 1 FROM t, json_each(t.value, '$.tags') j WHERE j.value > 5", "holds text"},
+      {"SELECT key, count(*) FROM t", "key is neither grouped"},
+      {"SELECT * FROM t GROUP BY partition", "neither grouped"},
+      {"SELECT value ->> 'r', count(*) FROM t GROUP BY partition", "'r' is neither"},
+      {"SELECT key, min(offset), max(offset) FROM t", "neither grouped"},
+      {"SELECT key FROM t GROUP BY key HAVING offset > 0", "neither grouped"},
+      {"SELECT 1 FROM t GROUP BY partition ORDER BY timestamp", "neither grouped"},
+      {"SELECT sum(offset) OVER () FROM t GROUP BY partition", "neither grouped"},
+      {"SELECT a.key FROM t a, latest.t b GROUP BY b.key", "neither grouped"},
+      {"SELECT 1, (SELECT value FROM bare WHERE key = 'k')", "has found several"},
+      {"SELECT key || offset + 1 FROM t", "|| before arithmetic"},
+      {"SELECT CAST(key AS STRING) FROM t", "no type STRING"},
+      {"SELECT 1 FROM t WHERE value ->> 'name'", "stands for a condition"},
+      {"SELECT json_set(value, '$.Name', '') FROM t", "field 'name' would be copied"},
+      {"SELECT json_set(value, '$.user.zip', '') FROM t", "field 'zip' would be copied"},
+      {"SELECT json_set(value, '$.mixde', '') FROM t", "field 'mixed' would be copied"},
   });
 }
 
@@ -92,7 +135,6 @@ TEST(Warnings, AreGivenWhereOtherDialectsDiffer) {
       {"SELECT value ->> 's' / 2 FROM t", "drops the fraction"},
       {"SELECT 101 * sum(CASE WHEN key = '9' THEN 1 ELSE 0 END) / count(*) FROM t", "fraction"},
       {"SELECT count(*) FILTER (WHERE key = '9') / count(*) FROM t GROUP BY partition", "fraction"},
-      {"SELECT value ->> 'name' AS key, count(*) FROM t GROUP BY key", "the table's column"},
       {"SELECT sum(value ->> 'n') OVER () / count(*) OVER () FROM t", "drops the fraction"},
       {"SELECT sum(value ->> 'sec') / 100 FROM t", "drops the fraction"},
       {"SELECT (max(timestamp) - min(timestamp)) / 60000 FROM t", "drops the fraction"},
@@ -100,31 +142,11 @@ TEST(Warnings, AreGivenWhereOtherDialectsDiffer) {
       {"SELECT rank() OVER (ORDER BY value ->> 'ms' ASC) FROM t", "NULLS LAST"},
       {"SELECT key FROM t UNION SELECT NULL ORDER BY 1", "NULLS LAST"},
       {"SELECT key || (value ->> 'ok') FROM t", "true or false"},
-      {"SELECT key FROM t GROUP BY key HAVING count(*) > '0'", "compared with text"},
-      {"SELECT 1 FROM t WHERE substr(key, 1, 1) = 9", "compared with text"},
-      {"SELECT 1 FROM t WHERE value ->> 'n' IN ('5', 6, 7)", "'n' holds numbers"},
       {"SELECT 1 FROM t WHERE value ->> 'r' = CAST(key AS TEXT)", "compared as text"},
-      {"SELECT lag(value ->> 's') OVER (ORDER BY offset) > 5 FROM t", ") holds text"},
-      {"SELECT 1 FROM t, json_each(t.value, '$.tags') j WHERE j.value > 5", "holds text"},
       {"SELECT coalesce(value ->> 'n', 0.0) / 2 FROM t", "drops the fraction"},
       {"SELECT unixepoch(value ->> 'local') * 1000 FROM t", "fraction of its second"},
       {"SELECT julianday(value ->> 'iso') - julianday('2026-01-01') FROM t", "is a double"},
-      {"SELECT key, count(*) FROM t", "the column key is neither grouped"},
-      {"SELECT * FROM t GROUP BY key", "neither grouped"},
-      {"SELECT value ->> 'r', count(*) FROM t GROUP BY value ->> 'n'", "field 'r' is neither"},
-      {"SELECT key, min(offset), max(offset) FROM t", "neither grouped"},
-      {"SELECT key FROM t GROUP BY key HAVING offset > 0", "neither grouped"},
-      {"SELECT key FROM t GROUP BY key ORDER BY timestamp", "neither grouped"},
-      {"SELECT key, sum(offset) OVER () FROM t GROUP BY key", "neither grouped"},
-      {"SELECT a.key FROM t a, latest.t b GROUP BY b.key", "neither grouped"},
-      {"SELECT 1, (SELECT value FROM bare WHERE key = 'k')", "gives its first row"},
       {"SELECT 1 UNION SELECT 2 INTERSECT SELECT 2", "before an INTERSECT"},
-      {"SELECT key || offset + 1 FROM t", "|| before arithmetic"},
-      {"SELECT CAST(key AS STRING) FROM t", "no type STRING"},
-      {"SELECT 1 FROM t WHERE value ->> 'name'", "stands for a condition"},
-      {"SELECT json_set(value, '$.Name', '') FROM t", "leaves their field 'name' as it is"},
-      {"SELECT json_set(value, '$.user.zip', '') FROM t", "leaves their field 'zip' as it is"},
-      {"SELECT json_set(value, '$.mixde', '') FROM t", "leaves their field 'mixed' as it is"},
   });
 }
 
@@ -208,7 +230,8 @@ TEST(Warnings, AreGivenForTimesInUnlikeForms) {
   };
   for (const auto& [condition, part] : cases) {
     const std::string said = warnings_of(std::string("SELECT 1 FROM t WHERE ") + condition);
-    EXPECT_TRUE(said.starts_with("warning: ") && said.contains(part)) << condition << ": " << said;
+    const bool guesses = std::string_view(part).contains("fraction");
+    EXPECT_TRUE(fails(said) != guesses && said.contains(part)) << condition << ": " << said;
   }
   for (const char* condition : {
            "value ->> 'iso' >= '2026-01-31T12:00:00Z' OR value ->> 'iso' >= '2026-01-31'",
@@ -295,13 +318,13 @@ void expect_in_each_form(std::span<const char* const> forms, std::initializer_li
       const auto query = [&](const char* other) {
         return "SELECT " + fmt::format(fmt::runtime(form), one.left, other);
       };
-      EXPECT_SAYS(warnings_of(query(one.wrong)) + query(one.wrong), one.part);
+      expect_mistakes({{query(one.wrong).c_str(), one.part}});
       EXPECT_EQ(warnings_of(query(one.right)), "") << query(one.right);
     }
   }
 }
 
-TEST(Warnings, AreGivenForEachFormOfAComparison) {
+TEST(Mistakes, AreFoundInEachFormOfAComparison) {
   const std::initializer_list<Mismatch> always{
       {"(value ->> 'zip')", "11000", "'11000'", "compared with text"},
       {"(value ->> 'n')", "'5'", "5", "leave out the quotes"},
@@ -324,23 +347,28 @@ TEST(Warnings, AreGivenForEachFormOfAComparison) {
                                       {"(value ->> 'zip')", "'9'", "'20000'", "before '9'"}});
 }
 
-TEST(Warnings, AreGivenForRowsThatAreComparedWithEachOther) {
-  expect_warnings({
+TEST(Mistakes, AreFoundAmongRows) {
+  expect_mistakes({
       {"SELECT DISTINCT value ->> 'mixed' FROM t", "with and without quotes"},
       {"SELECT count(DISTINCT value ->> 'mixed') FROM t", "with and without quotes"},
       {"SELECT count(*) OVER (PARTITION BY value ->> 'mixed') FROM t", "with and without quotes"},
       {"SELECT key FROM t EXCEPT SELECT value ->> 'n' FROM t", "with and without quotes"},
       {"SELECT value ->> 's' FROM t INTERSECT SELECT 9", "with and without quotes"},
-      {"SELECT value ->> 's' FROM t UNION ALL SELECT '1' ORDER BY 1", "before '9'"},
       {"SELECT rank() OVER (ORDER BY value ->> 's') FROM t", "before '9'"},
       {R"(SELECT max(value) FROM json_each('["9:30","10:00"]'))", "each digit of a time"},
+  });
+}
+
+TEST(Warnings, AreGivenForRowsThatAreComparedWithEachOther) {
+  expect_warnings({
+      {"SELECT value ->> 's' FROM t UNION ALL SELECT '1' ORDER BY 1", "before '9'"},
   });
   EXPECT_EQ(warnings_of("SELECT value ->> 's' FROM t UNION ALL SELECT 9"), "");
   EXPECT_EQ(warnings_of("SELECT 'all' UNION SELECT offset FROM t ORDER BY 1"), "");
 }
 
 // The index gives the comparison no pair of rows.
-TEST(Warnings, AreGivenForAJoinThatMatchesNothing) {
+TEST(Mistakes, AreFoundInAJoinThatMatchesNothing) {
   testing::MemorySource source;
   source.add_topic("t", 1);
   for (int i = 0; i < 2000; ++i)
@@ -349,11 +377,9 @@ TEST(Warnings, AreGivenForAJoinThatMatchesNothing) {
        {std::pair("a.value -> 'name' = b.value ->> 'name'", "->> gives the string"),
         std::pair("a.value ->> 'name' = b.value -> 'name'", "->> gives the string"),
         std::pair("a.value ->> 'day' = b.value ->> 'at'", "a bare date")}) {
-    EXPECT_EQ(
-        testing::answer(source, fmt::format("SELECT count(*) FROM t a JOIN t b ON {}", condition)),
-        "0");
-    ASSERT_EQ(source.notices.size(), 1U) << condition;
-    EXPECT_SAYS(source.notices[0], part);
+    const std::string rows =
+        testing::answer(source, fmt::format("SELECT count(*) FROM t a JOIN t b ON {}", condition));
+    EXPECT_TRUE(rows.starts_with("error: ") && rows.contains(part)) << condition << ": " << rows;
   }
 }
 
@@ -370,8 +396,25 @@ TEST(Warnings, AreGivenOnceWhileAContinuousQueryRuns) {
     return source.notices.size();
   };
   EXPECT_EQ(warnings_after(5, R"({"n":2})"), 0U);
-  EXPECT_EQ(warnings_after(5, R"({"n":"0"})"), 1U);
-  EXPECT_EQ(warnings_after(1000, R"({"n":2})"), 2U);
+  EXPECT_EQ(warnings_after(2000, R"({"n":2})"), 1U);
+}
+
+TEST(Mistakes, FailOnlyTheRecordThatHasThem) {
+  testing::MemorySource source = testing::with_values({});
+  const auto query =
+      Query::prepare(source, source, "SELECT value ->> 'm' * 2 FROM t WHERE value ->> 'n' > 1",
+                     Query::Mode::kContinuous);
+  const auto kind_for = [&](const char* value) {
+    (*query)->begin(source.add("t", 0, "k", value));
+    const Result<bool> stepped = (*query)->step();
+    return stepped ? std::nullopt : std::optional(stepped.error().kind);
+  };
+  EXPECT_EQ(kind_for(R"({"n":"0","m":1})"), ErrorKind::kRecord);
+  EXPECT_EQ(kind_for(R"({"n":2,"m":1})"), std::nullopt);
+  EXPECT_EQ(kind_for(R"({"n":2,"m":"1,5"})"), ErrorKind::kRecord);
+  EXPECT_EQ(kind_for(R"({"n":2,"m":1})"), std::nullopt);
+  (*query)->suspect_query(true);
+  EXPECT_EQ(kind_for(R"({"n":"0","m":1})"), ErrorKind::kMistake);
 }
 
 }  // namespace

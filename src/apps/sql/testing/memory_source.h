@@ -114,8 +114,10 @@ class MemorySource final : public Source, public Observer {
   }
 
   void notice(const std::string& text) override { notices.push_back(text); }
+  bool tolerates(const std::string&) override { return tolerant; }
   bool carry_on(const Progress&) override { return checks_left-- > 0; }
 
+  bool tolerant = false;
   std::size_t fetched = 0;  // records
   std::size_t lookups = 0;  // requests
   std::optional<Error> read_failure;
