@@ -1,6 +1,6 @@
 #!/usr/bin/env -S PYTHONPATH=. python3 -B
 """Queries as analysts write them, by `moldau sql` and by DuckDB over the same records. Each must
-give DuckDB's rows without a warning; one that means something else in SQLite must warn.
+give DuckDB's rows without a warning; one that means something else in SQLite must warn or fail.
 
 usage: tests/commands/analysts.py LOG_FOLDER      in a Python that has DuckDB
 """
@@ -103,11 +103,13 @@ SAME = [
 
 WARNED = [
     ("SELECT sum({o.ms}) / count(*) FROM orders o", "drops the fraction"),
+    ("SELECT sum({o.totl}) FROM orders o", "has the field 'totl'"),
+]
+REFUSED = [
     ("SELECT max({o.cents}) FROM orders o", "holds numbers as text"),
     ("SELECT count(*) FROM orders o WHERE {o.cents} > 500", "holds text"),
     ("SELECT count(*) FROM orders o WHERE {o.customer} = '7'", "holds numbers"),
     ("SELECT count(*) FROM orders WHERE timestamp > unixepoch('2026-02-02')", "milliseconds"),
-    ("SELECT sum({o.totl}) FROM orders o", "has the field 'totl'"),
     ('SELECT sum("total") FROM orders', "is no column"),
 ]
 
@@ -190,12 +192,13 @@ def main():
     duck = duckdb.connect(config={"threads": 1, "autoinstall_known_extensions": False})
     fill(client, duck)
     faults = [(query, fault_of(client, duck, query)) for query in SAME]
-    for query, warning in WARNED:
-        said = client.run("sql", spelled(query, False)).stderr.decode()
-        faults.append((query, None if warning in said else f"it says {said!r}"))
+    for cases, status in (WARNED, 0), (REFUSED, 1):
+        for query, words in cases:
+            said = client.run("sql", spelled(query, False), status=status).stderr.decode()
+            faults.append((query, None if words in said else f"it says {said!r}"))
     client.environment["TZ"] = "Europe/Nowhere"
     query = "SELECT date(0, 'localtime')"
-    said = client.run("sql", query).stderr.decode()
+    said = client.run("sql", query, status=1).stderr.decode()
     faults.append((query, None if "TZ is unknown" in said else f"it says {said!r}"))
     failed = [f"FAIL  {query}: {fault}" for query, fault in faults if fault]
     print(*failed, f"{len(faults) - len(failed)} passed, {len(failed)} failed, 0 skipped", sep="\n")

@@ -14,6 +14,7 @@ import io
 import json
 import os
 import pathlib
+import re
 import select
 import signal
 import subprocess
@@ -30,6 +31,8 @@ from tests.lib.polling import wait_for
 
 WAIT_SECONDS_MAX = 90
 ENDLESS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) "
+FOR_EVER = "-c", "retention.ms=-1"
+WHOLE_LOG = "-f", "beginning", "-e", "--isolation", "read_uncommitted"
 
 
 def rows(client, query):
@@ -64,7 +67,7 @@ def stop(process):
 
 
 def sql_queries(client):
-    client.run("topic", "create", "bets", "-p", "3")
+    client.run("topic", "create", "bets", "-p", "3", *FOR_EVER)
     bets = [{"partition": i % 3, "timestamp": 1000 * i + 1, "key": f"p{i % 7}",
              "value": json.dumps({"stake": i}), "headers": {"n": str(i)}} for i in range(9000)]
     put(client, "bets", bets[:5000], "-z", "zstd")
@@ -103,7 +106,7 @@ def sql_reads_only_what_is_committed(client):
         producer.stdin.write(b"aborted\n")
         producer.stdin.flush()
         until("the open record is in the log",
-              lambda: b"aborted" in client.output("consume", "paid", "-f", "beginning", "-e"))
+              lambda: b"aborted" in client.output("consume", "paid", *WHOLE_LOG))
         client.run("produce", "paid", text=b"b\n")
         expect(rows(client, count) == [("a",)], "it reads beyond an open transaction")
     client.run("produce", "paid", "--transactional-id", "payer", text=b"c\n")
@@ -161,6 +164,170 @@ def sql_mistakes(client):
         query.stdout.readline()
         query.stdout.close()
         expect(query.stderr.read() == b"" and query.wait() == 1, "it outlives its reader")
+
+
+def spelled(query):
+    """@name stands for that field of the value, and @t.name for that of the table t."""
+    return re.sub(r"@(\w+\.)?(\w+)", r"(\1value ->> '\2')", query)
+
+
+SALES = (
+    ("ann", {"id": 1, "type": "bet", "cents": "90", "n": 90, "code": 200, "odd": 7, "live": "true",
+             "at": "2026-01-31T10:30:00Z", "tags": ["a"], "price": "1,200", "sec": 1769860801}),
+    ("bob", {"id": 2, "type": "bet", "cents": "700", "n": 700, "code": "404", "odd": "7",
+             "at": "2026-02-01T22:00:00Z", "note": "n/a", "until": "9999-12-31"}),
+    ("ann", {"id": 3, "type": "gift", "cents": "20", "n": "20", "code": "none", "note": 5,
+             "at": "2026-02-02T23:00:00Z", "until": "2026-03-01T08:00:00Z", "day": "31.1.2026"}),
+)
+WRONG = (
+    ("SELECT count(*) FROM sales WHERE @cents > 500", "holds text"),
+    ("SELECT @id FROM sales WHERE @n > 50", "holds text"),
+    ("SELECT @id FROM sales WHERE @cents > '500'", "before '9'"),
+    ("SELECT @id FROM sales WHERE @cents BETWEEN 1 AND 100", "holds text"),
+    ("SELECT @id FROM sales WHERE @cents NOT IN (700, 20)", "holds text"),
+    ("SELECT @id FROM sales WHERE @code = 404", "holds text"),
+    ("SELECT @id FROM sales WHERE @id = '9'", "leave out the quotes"),
+    ("SELECT CASE @id WHEN '3' THEN 'x' END FROM sales", "leave out the quotes"),
+    ("SELECT @id FROM sales WHERE @id IN (SELECT @cents FROM sales)", "holds text"),
+    ("SELECT count(*) FROM sales a JOIN sales b ON @a.id = @b.cents", "holds text"),
+    ("SELECT @id FROM sales EXCEPT SELECT key FROM numbered", "without quotes"),
+    ("SELECT value -> 'type' FROM sales INTERSECT SELECT 'bet'", "->> gives"),
+    ("SELECT count(*) FROM sales GROUP BY @odd", "without quotes"),
+    ("SELECT max(@cents) FROM sales", "before '9'"),
+    ("SELECT @id FROM sales ORDER BY @cents DESC", "before '9'"),
+    ("SELECT key FROM numbered WHERE value > 9", "CAST(value AS DECIMAL)"),
+    ("SELECT @id FROM sales WHERE value -> 'type' = 'bet'", "->> gives"),
+    ("SELECT @id FROM sales WHERE @tags = 'a'", "holds arrays"),
+    ("SELECT @id FROM sales WHERE @live", "stands for a condition"),
+    ("SELECT @id FROM sales WHERE timestamp > unixepoch() - 3600", "looks like seconds"),
+    ("SELECT @id FROM sales WHERE timestamp > @sec", "looks like seconds"),
+    ("SELECT @id FROM sales WHERE @at = '2026-01-31'", "only its midnight"),
+    ("SELECT @id FROM sales WHERE @at >= '2026-2-1'", "with times as text"),
+    ("SELECT @id FROM sales WHERE strftime('%w', @at) IN (0, 6)", "CAST(strftime"),
+    ("SELECT @id FROM sales WHERE time(@at) BETWEEN '9:00' AND '17:00'", "each digit"),
+    ("SELECT * FROM (SELECT strftime('%m', @at) AS m FROM sales) WHERE m = '1'", "each digit"),
+    ("SELECT date(@sec) FROM sales", "need 'unixepoch'"),
+    ("SELECT date(@day) FROM sales", "is NULL"),
+    ("SELECT date(@at, 'Europe/Prague') FROM sales", "named zone"),
+    ("SELECT time_bucket('1h', @sec) FROM sales", "multiply seconds"),
+    ("SELECT CAST(@at AS DATE) FROM sales", "no type DATE"),
+    ("SELECT sum(@price) FROM sales", "no number"),
+    ("SELECT avg(@note) FROM sales", "no number"),
+    ("SELECT 'leg ' || @id + 1 FROM sales", "|| before arithmetic"),
+    ('SELECT sum("cents") FROM sales', "is no column"),
+    ("SELECT key FROM sales WHERE \"type\" = 'bet'", "is no column"),
+    ("SELECT @type AS key, count(*) FROM sales GROUP BY key", "the table's column"),
+    ("SELECT key, sum(@id) FROM sales", "neither grouped"),
+    ("SELECT key, @type, sum(@id) FROM sales GROUP BY 1", "neither grouped"),
+    ("SELECT (SELECT @id FROM sales WHERE key = s.key) FROM sales s", "has found several"),
+    ("SELECT json_remove(value, '$.sale.cents') FROM sales", "would be copied"),
+)
+# Over mixed and optional fields. The last column says whether a warning may come.
+RIGHT = (
+    ("SELECT count(*) FROM sales WHERE CAST(@cents AS DECIMAL) > 500", "1", False),
+    ("SELECT @id FROM sales WHERE @type = 'bet' AND @n > 100", "2", False),
+    ("WITH s AS MATERIALIZED (SELECT @type AS t, @n AS n FROM sales) "
+     "SELECT max(n) FROM s WHERE t = 'bet' AND n > 5", "700", False),
+    ("SELECT @id FROM sales WHERE typeof(@n) = 'integer' AND @n < 100 OR @n = '20'", "1 3", True),
+    ("SELECT @id FROM sales WHERE @code = 200", "1", True),
+    ("SELECT @id FROM sales WHERE @code = '404'", "2", True),
+    ("SELECT @id FROM sales WHERE @note = 5 OR @code = 'none'", "3", False),
+    ("SELECT @id FROM sales WHERE @odd IN (7, '7')", "1 2", False),
+    ("SELECT @id FROM sales WHERE @odd = 7 OR @odd = '7'", "1 2", False),
+    ("SELECT count(*) FROM sales a JOIN sales b ON @a.code = @b.code", "3", True),
+    ("SELECT count(DISTINCT @code) FROM sales", "3", True),
+    ("SELECT @cents FROM sales ORDER BY 1", "20 700 90", True),
+    ("SELECT max(CAST(@cents AS TEXT)), sum(@cents), sum(@note) FROM sales", "90,810,5", True),
+    ("SELECT @id FROM sales WHERE @until = '9999-12-31'", "2", True),
+    ("SELECT count(*) FROM sales WHERE timestamp < 9999999999999999", "3", True),
+    ("SELECT count(date(nullif(@note, 5))) FROM sales", "0", True),
+    ("SELECT @id FROM sales WHERE @day NOTNULL AND date(@day) IS NULL", "3", True),
+    ("SELECT count(*) FROM sales WHERE key = \"ann\" AND @none IS NULL", "2", True),
+    ("SELECT @id FROM sales WHERE (key, @id) IN (('ann', 1), ('bob', 2))", "1 2", False),
+    ("SELECT i FROM (SELECT @id AS i, offset AS o FROM sales) WHERE i IN (3, o)", "3", False),
+    ("SELECT key, max(@id) FROM sales", "ann,3", False),
+    ("SELECT upper(key), count(*) FROM sales GROUP BY lower(key)", "ANN,2 BOB,1", False),
+    ("SELECT key, @id FROM sales GROUP BY key HAVING count(*) = 1", "bob,2", False),
+    ("SELECT 1 WHERE EXISTS (SELECT * FROM sales GROUP BY key HAVING count(*) > 1)", "1", False),
+    ("SELECT (SELECT count(*) + i FROM sales) FROM (SELECT @id AS i FROM sales)", "4 5 6", False),
+    ("SELECT (SELECT @id FROM sales WHERE key = 'bob'), (SELECT key FROM sales WHERE @id <> 2), "
+     "(SELECT key FROM sales WHERE 0), (SELECT value FROM numbered WHERE key = 1) = 9",
+     "2,ann,,1", False),
+    ("SELECT (SELECT @id FROM latest.sales WHERE key = s.key) FROM sales s", "3 2 3", False),
+)
+
+
+def sql_fails_if_it_knows_its_result_to_be_wrong(client):
+    client.run("topic", "create", "sales", "numbered", "-p", "1")
+    put(client, "sales", ({"key": key, "value": json.dumps(value)} for key, value in SALES))
+    put(client, "numbered", [{"key": "1", "value": "9"}, {"key": "2", "value": "10"}])
+    faults = []
+    for query, words in WRONG:
+        done = client.run("sql", spelled(query), status=None)
+        if done.returncode != 1 or done.stdout or words not in done.stderr.decode():
+            faults.append(f"{query}: {done.returncode} {done.stdout} {done.stderr}")
+    for query, wanted, may_warn in RIGHT:
+        done = client.run("sql", "--csv", spelled(query), status=None)
+        found = " ".join(done.stdout.decode().splitlines()[1:])
+        if done.returncode != 0 or found != wanted or (done.stderr and not may_warn):
+            faults.append(f"{query}: {done.returncode} {found} {done.stderr}")
+    expect(not faults, "\n".join(faults))
+
+
+def values_in(client, topic):
+    """Also those of aborted transactions."""
+    return [record["value"] for record in client.lines("consume", topic, *WHOLE_LOG)]
+
+
+def sql_commits_nothing_from_a_mistake_on(client):
+    client.run("topic", "create", "amounts", "large", "unread", "-p", "1")
+    client.run("produce", "amounts", text=b'{"n":600}\n{"n":5}\n{"n":"90"}\n{"n":700}\n')
+    query = spelled("SELECT @n AS value FROM amounts WHERE @n > 500")
+    command = "sql", "--into", "large", "--group", "large"
+    for _ in range(2):
+        said = client.run(*command, query, status=1).stderr
+        expect(b"offset 2: " in said and values_in(client, "large") == ["600"], f"{said}")
+    client.run(*command, "--dead-letter", "unread", query)
+    expect(values_in(client, "large") == ["600", "700"], "a stray record stops a sound query")
+    # These are wrong for each record, so no record is set aside for them.
+    for condition in "@n > '500'", "timestamp > unixepoch()", "strftime('%w', timestamp) = 1":
+        client.run("sql", "--into", "large", "--group", "wrong", "--dead-letter", "unread",
+                   spelled(f"SELECT value FROM amounts WHERE {condition}"), status=1)
+    expect(values_in(client, "unread") == ['{"n":"90"}'], "the record is blamed for the query")
+    said = client.run("sql", "--into", "large", "--group", "dead", "--dead-letter", "unread",
+                      "SELECT value, value -> 'n' AS timestamp FROM amounts", status=1).stderr
+    expect(b"nothing but dead letters" in said, f"{said}")
+
+
+def sql_copies_no_field_that_a_mask_misses(client):
+    client.run("topic", "create", "cards", "public", "masked", "unmasked", "-p", "1")
+    client.run("produce", "cards", text=b'{"id":1}\n' * 1500 + b'{"payment":{"card":"4000"}}\n')
+
+    def copy(topic, group, edit, status):
+        client.run("sql", "--into", topic, "--group", group, "--dead-letter", "unmasked",
+                   f"SELECT {edit} AS value FROM cards", status=status)
+
+    for edit in ("json_set(value, '$.card', '*')", "json_replace(value, '$.payment.Card', '*')",
+                 "json_remove(value, '$.payment.crad')", """json_patch(value, '{"card":"*"}')""",
+                 "json_patch(value, json_object('card', NULL))"):
+        copy("public", "public", edit, 1)
+    copy("masked", "masked", "json_set(json_remove(value, '$.card', '$.payment.card', '$.debug'), "
+         "'$.country', 'CZ')", 0)
+    found = [values_in(client, topic) for topic in ("public", "masked", "unmasked")]
+    expect([len(values) for values in found] == [1500, 1501, 0] and "4000" not in str(found),
+           f"{[values[-1:] for values in found]}")
+
+
+def sql_writes_no_record_that_expires_at_once(client):
+    client.run("topic", "create", "archive", "-p", "1", *FOR_EVER)
+    client.run("topic", "create", "recent", "-p", "1", "-c", "retention.ms=3600000")
+    put(client, "archive", [{"value": "new"}, {"value": "old", "timestamp": 1000}])
+    command = "sql", "--into", "recent", "--group", "recent", "SELECT value FROM archive"
+    said = client.run(*command, status=1).stderr
+    expect(b"retention.ms=-1" in said and values_in(client, "recent") == ["new"], f"{said}")
+    client.run("config", "set", "topic", "recent", "retention.ms=-1")
+    until("the query goes on", lambda: client.run(*command, status=None).returncode == 0)
+    expect(values_in(client, "recent") == ["new", "old"], "the old record is passed")
 
 
 def sql_reads_a_document_that_an_operator_makes(client):
@@ -246,7 +413,7 @@ def enrich_with(client, name, *table_options):
     orders, users, out, dead = (f"{name}_{part}" for part in ("orders", "users", "out", "dead"))
     client.run("topic", "create", users, "-p", "2", *table_options)
     for topic in orders, out, dead:
-        client.run("topic", "create", topic, "-p", "1")
+        client.run("topic", "create", topic, "-p", "1", *FOR_EVER)
     command = ("sql", "--into", out, "--group", name,
                f"SELECT u.key, json_array(o.value ->> 'n', u.value) AS value, o.headers "
                f"FROM {orders} o JOIN {users} u ON u.key = o.value ->> 'user'")
@@ -304,6 +471,13 @@ def sql_begins_where_it_is_told(client):
     said = client.run(*command).stderr
     expect(b"offsets 1 to 1 were deleted" in said and b"max.message.bytes" in said, f"{said}")
     expect([record["value"] for record in committed(client, "later")] == ["xx"], "--from again")
+    client.run("topic", "alter", "late", "-p", "2")
+    until("the new partition shows",
+          lambda: client.run("produce", "late", "-J", text=b'{"partition":1,"value":"z"}\n',
+                             status=None).returncode == 0)
+    client.run(*command)
+    expect([record["value"] for record in committed(client, "later")] == ["xx", "zz"],
+           "--from passes the records of a new partition")
 
 
 def sql_sets_aside_what_the_broker_refuses(client):
@@ -382,7 +556,7 @@ def sql_exactly_once(client):
         with_open_transaction(victim)
         victim.kill()
         until_count(client, "doubles", total)
-        aborted = len(client.lines("consume", "doubles", "-f", "beginning", "-e")) - total
+        aborted = len(client.lines("consume", "doubles", *WHOLE_LOG)) - total
         expect(aborted > 0, "the killed process had left nothing to abort")
 
         zombie = start("--commit-ms", "10000")
@@ -473,6 +647,8 @@ def sql_decodes(client):
 KAFKA_TOO = (sql_queries, sql_reads_only_what_is_committed, sql_follows, sql_enriches,
              sql_sets_aside_what_the_broker_refuses)
 CHECKS = (*KAFKA_TOO, sql_fetches_no_more_than_it_must, sql_mistakes, sql_prompt,
+          sql_fails_if_it_knows_its_result_to_be_wrong, sql_commits_nothing_from_a_mistake_on,
+          sql_copies_no_field_that_a_mask_misses, sql_writes_no_record_that_expires_at_once,
           sql_reads_a_document_that_an_operator_makes,
           sql_follows_partitions_that_are_added, sql_enriches_by_the_index,
           sql_begins_where_it_is_told, sql_gets_past_a_dead_letter_that_is_too_large,

@@ -35,8 +35,8 @@ def test_avro_follows_altered_columns(folder):
         cluster.run("produce", "t", "--schema", "t-value",
                     text='{"booked":"2026-02-01T00:00:00","amount":0.25}')
         expect_months(cluster)
-        expect_in("stored in different units",
-                  cluster.run("sql", "SELECT decode(value) ->> 'booked' + 1 FROM t").stderr)
+        later = "SELECT decode(value) ->> 'booked' + 1 FROM t"
+        expect_in("stored in different units", cluster.run("sql", later, status=1).stderr)
         lines = consume(cluster, "t", "--decode", "--json").stdout
         expect_equal([json.loads(line)["value"]["booked"] for line in lines.splitlines()],
                      [20484, 20485 * 86_400_000_000])

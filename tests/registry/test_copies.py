@@ -74,7 +74,7 @@ def test_a_refused_row_is_a_dead_letter(folder):
         for odd in (framed(99, b""), b'{"at":"x","path":"$.a"}', b'{"path":"a"}',
                     framed(number, b"\2")):
             put(cluster, "odd", odd)
-            said = into(cluster, "even", query, "--dead-letter", "bad")
+            said = into(cluster, "even", query, "--dead-letter", "bad", status=1)
             expect_in("1 set aside", said)
             expect_in("nothing but dead letters", said)
 
@@ -147,5 +147,5 @@ def test_a_copy_that_will_differ_is_warned_of(folder):
             expect_equal(write(cluster, topic, records, "-q").count(words), 1)
         register(cluster[1], "brief-value", avro("Bet"))
         expect_in("subject brief-value", write(cluster, "brief", [{"value": "v"}]))
-        said = into(cluster, "brief", "SELECT value FROM old", status=None)
+        said = into(cluster, "brief", "SELECT value FROM old", status=1)
         expect_in("older than retention.ms", said)

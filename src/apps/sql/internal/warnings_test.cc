@@ -115,7 +115,7 @@ TEST(Mistakes, FailTheQueryWhereOtherDialectsRefuse) {
       {"SELECT * FROM t GROUP BY partition", "neither grouped"},
       {"SELECT value ->> 'r', count(*) FROM t GROUP BY partition", "'r' is neither"},
       {"SELECT key, min(offset), max(offset) FROM t", "neither grouped"},
-      {"SELECT key FROM t GROUP BY key HAVING offset > 0", "neither grouped"},
+      {"SELECT 1 FROM t GROUP BY partition HAVING offset > 0", "neither grouped"},
       {"SELECT 1 FROM t GROUP BY partition ORDER BY timestamp", "neither grouped"},
       {"SELECT sum(offset) OVER () FROM t GROUP BY partition", "neither grouped"},
       {"SELECT a.key FROM t a, latest.t b GROUP BY b.key", "neither grouped"},
