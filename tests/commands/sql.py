@@ -226,6 +226,11 @@ WRONG = (
 RIGHT = (
     ("SELECT count(*) FROM sales WHERE CAST(@cents AS DECIMAL) > 500", "1", False),
     ("SELECT @id FROM sales WHERE @type = 'bet' AND @n > 100", "2", False),
+    ("SELECT @id FROM sales WHERE @n > 100 AND @id < 9 AND @type IN ('bet')", "2", False),
+    ("SELECT n FROM (SELECT @type AS t, @n AS n FROM sales) WHERE n > 99 AND t <> 'gift'",
+     "700", False),
+    ("SELECT count(*) FROM sales a JOIN sales b ON @a.id * 90 = @b.n AND @b.type = 'bet'",
+     "1", True),
     ("WITH s AS MATERIALIZED (SELECT @type AS t, @n AS n FROM sales) "
      "SELECT max(n) FROM s WHERE t = 'bet' AND n > 5", "700", False),
     ("SELECT @id FROM sales WHERE typeof(@n) = 'integer' AND @n < 100 OR @n = '20'", "1 3", True),

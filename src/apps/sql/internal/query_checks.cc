@@ -164,7 +164,63 @@ bool picks_one_key(const Expr* condition, const syntax::Source& table) {
          });
 }
 
+void add_conjuncts(const Expr& condition, std::vector<const Expr*>& parts) {
+  const Expr& expr = condition.unbracketed();
+  if (!expr.is(Expr::Kind::kOperator, {"and"})) return parts.push_back(&expr);
+  for (const Expr* part : expr.operands) add_conjuncts(*part, parts);
+}
+
+bool is_comparison(const Expr& expr) {
+  return expr.kind == Expr::Kind::kBetween || expr.kind == Expr::Kind::kIn ||
+         expr.is(Expr::Kind::kOperator, {"=", "==", "<>", "!=", "<", "<=", ">", ">="});
+}
+
+// The field or column that the condition compares with words alone; null for any other condition.
+const Expr* tested_for_kind(const Expr& expr) {
+  const auto is_word = [](const Expr* one) {
+    return one->is_string() && one->word.find_first_of("0123456789") != 0;
+  };
+  const bool tests =
+      expr.kind == Expr::Kind::kIn || expr.is(Expr::Kind::kOperator, {"=", "==", "<>", "!="});
+  if (!tests || expr.operands.size() < 2 ||
+      !std::all_of(expr.operands.begin() + 1, expr.operands.end(), is_word)) {
+    return nullptr;
+  }
+  const Expr& tested = expr.operands[0]->unbracketed();
+  const bool is_field = tested.is_arrow() && tested.operands[1]->is_string();
+  return is_field || tested.kind == Expr::Kind::kColumn ? &tested : nullptr;
+}
+
+// Whether the comparison reads what the test reads, and so cannot be there to keep the test from
+// failing.
+bool reads_the_same(const Expr& comparison, const Expr& tested) {
+  if (!is_comparison(comparison) || tested_for_kind(comparison) != nullptr) return false;
+  return std::ranges::any_of(comparison.operands, [&](const Expr* operand) {
+    const Expr& side = operand->unbracketed();
+    if (!tested.is_arrow())
+      return side.kind == Expr::Kind::kColumn && !side.is_topic_column() &&
+             !tested.is_topic_column();
+    return side.is_arrow() && (same_expression(*side.operands[0], *tested.operands[0]) ||
+                               tested.operands[0]->is(Expr::Kind::kColumn, {"headers"}));
+  });
+}
+
 }  // namespace
+
+std::vector<const Expr*> with_kinds_first(const Expr& condition) {
+  std::vector<const Expr*> parts;
+  add_conjuncts(condition, parts);
+  bool moved = false;
+  for (std::size_t i = 1; i < parts.size(); ++i) {
+    const Expr* tested = tested_for_kind(*parts[i]);
+    for (std::size_t at = i; tested != nullptr && at > 0 && reads_the_same(*parts[at - 1], *tested);
+         --at) {
+      std::swap(parts[at - 1], parts[at]);
+      moved = true;
+    }
+  }
+  return moved ? parts : std::vector<const Expr*>();
+}
 
 bool has_aggregate(const Expr& expr) {
   return is_aggregate(expr) ||

@@ -21,6 +21,11 @@ namespace moldau::sql::internal {
 // For a name in double quotes that is no column.
 [[nodiscard]] std::string quoted_name_advice(std::string_view name);
 
+// The parts of a condition that AND joins, in the order in which to test them. A test of the kind
+// of a record, like value ->> 'type' = 'bet', moves before the comparisons of that value's other
+// fields, so that these are not judged by records of another kind. Empty if nothing moves.
+[[nodiscard]] std::vector<const syntax::Expr*> with_kinds_first(const syntax::Expr& condition);
+
 // Whether an aggregate stands in the expression, outside its subqueries.
 [[nodiscard]] bool has_aggregate(const syntax::Expr& expr);
 

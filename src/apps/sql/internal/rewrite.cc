@@ -301,8 +301,11 @@ Result<std::string> Rewriter::compound_order_by(const syntax::Select& written,
 
 Result<std::string> Rewriter::clause(std::string_view word, const Expr* expr) {
   if (expr == nullptr) return std::string();
-  const Term term = TRY(expression(*expr));
-  return fmt::format(" {} {}", word, term.in(Form::kTruth));
+  std::string sql;
+  for (const Expr* part : with_kinds_first(*expr))
+    base::append_listed(sql, "(" + TRY(expression(*part)).in(Form::kTruth) + ")", " AND ");
+  if (sql.empty()) sql = TRY(expression(*expr)).in(Form::kTruth);
+  return fmt::format(" {} {}", word, sql);
 }
 
 // --- Queries ------------------------------------------------------------------------------------
