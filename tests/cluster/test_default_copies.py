@@ -29,7 +29,8 @@ def expect_copies(cluster, topic, replicas, minimum):
 
 def use_groups_and_transactions(cluster):
     cluster.run("produce", "automatic", "--transactional-id", "t", text="one\n")
-    read = cluster.run("consume", "automatic", "--group", "g", "--from", "start", "--exit").stdout
+    read = cluster.run("consume", "automatic", "--group", "g", "--from", "beginning",
+                       "--exit").stdout
     expect(read == "one\n", f"the group reads {read!r}")
 
 

@@ -96,7 +96,9 @@ void unify_min_isr(const View& view, std::int32_t otherwise,
     records.push_back(view.record(std::move(config)));
   };
   if (!view.image().configs(metadata::ResourceType::kBroker, "").contains(key)) {
-    set("", std::string(view.settings.layers.get(key).value_or(std::to_string(otherwise))));
+    const config::Layers& file = view.settings.layers;
+    set("",
+        file.is_set(key) ? std::string(file.get(key).value_or("1")) : std::to_string(otherwise));
   }
   for (const auto& [resource, values] : view.image().configs()) {
     const bool one_broker =
