@@ -51,6 +51,7 @@ def expect_no_start(node, url, words):
     node.launch()
     status = node.process.wait(timeout=60)
     expect(status > 0 and words in node.tail(), f"{url}: {status} {node.tail()}")
+    node.process = None
 
 
 def test_a_node_and_an_edge_start_while_the_provider_is_down(folder):
@@ -60,20 +61,20 @@ def test_a_node_and_an_edge_start_while_the_provider_is_down(folder):
     with contextlib.ExitStack() as stack:
         provider = stack.enter_context(Mock(lambda request: replies.get(request.target)))
         settings = token_settings(f"{provider.url}/keys")
-        cluster = stack.enter_context(Cluster(folder, 1, {
-            **settings, "listener.name.plaintext.moldau.edge.principals": "User:ANONYMOUS"},
-            start=False))
+        cluster = stack.enter_context(Cluster(folder, 1, settings, start=False))
+        for_edges = add_listener(cluster, "EDGES",
+                                 settings={"moldau.edge.principals": "User:ANONYMOUS"})[1]
         node, door = cluster[1], f"127.0.0.1:{add_listener(cluster, 'DOOR', 'SASL_PLAINTEXT')[1]}"
         cluster.format()
         expect_no_start(node, f"{provider.url}/typo", "404")
         expect_no_start(node, f"{provider.url}/discovery", "not a key set")
         for path in ("/page", "/empty", "/hangs-up", "/keys"):
-            node.kill()
+            if node.is_up:
+                node.kill()
             node.settings[KEYS_URL] = provider.url + path
             cluster.start()
             expect("credential-expired" in problems(node), f"{path}: no problem is reported")
-        edge = stack.enter_context(
-            Edge(folder, [int(node.bootstrap.split(":")[1])], settings, "SASL_PLAINTEXT")).start()
+        edge = stack.enter_context(Edge(folder, [for_edges], settings, "SASL_PLAINTEXT")).start()
         cluster.create_topic("t", 1)
         expect("credential-expired" in problems(edge), "the edge reports no problem")
         expect("503" in findings(cluster), "check does not name the cause")
@@ -98,8 +99,8 @@ def test_nodes_that_log_in_with_tokens_wait_for_the_provider(folder):
         sources.life, sources.away = 3600, True
         for node in cluster:
             node.launch()
-        # Only the broker asks, once a second at most, so this outlasts the timeout.
-        cluster.wait("the broker keeps asking", lambda: sources.refused.count("node") > 13)
+        # Each node asks once a second at most, so this outlasts the timeout.
+        cluster.wait("the nodes keep asking", lambda: sources.refused.count("node") > 26)
         sources.away = False
         cluster.wait("the broker joins", lambda: all(node.is_ready() for node in cluster))
         cluster.create_topic("t", 1)
