@@ -73,6 +73,9 @@ def test_a_stranger_gets_the_alerts_and_no_names(folder):
         expect("may not describe" in hidden.stderr, hidden.stderr)
         named = cluster.run(*asked, "--sasl-token-file", folder / "token")
         expect("secret-group" in named.stdout and not named.stderr, named)
+    node.settings["moldau.http.metrics.token"] = TOKEN[:-1]
+    node.launch()
+    expect(node.process.wait(60) == 2 and "can be guessed" in node.log.read_text(), "a short token")
 
 
 def test_busy_groups_do_not_hide_the_age_of_a_late_one(folder):

@@ -11,7 +11,7 @@ from tests.lib.harness import MOLDAU, ROOT, WAIT_SECONDS_MAX, Cluster, expect, g
 from tests.lib.ports import free_ports
 from tests.lib.regions import Region
 
-MARK = "planted-secret"
+MARK = "planted-secret-mark"
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule"
 JAAS = f'{PLAIN} required username="ann" password="{MARK}" user_ann="{MARK}";'
 
