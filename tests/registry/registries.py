@@ -83,8 +83,8 @@ def put(cluster, topic, *records):
     def line(record):
         parts = zip(("key", "value"), record if isinstance(record, tuple) else (None, record),
                     strict=True)
-        return json.dumps({f"{name}_base64": base64.b64encode(part).decode()
-                           for name, part in parts if part is not None}) + "\n"
+        return json.dumps({f"{name}_base64": None if part is None
+                           else base64.b64encode(part).decode() for name, part in parts}) + "\n"
 
     cluster.run("produce", topic, "--json-lines", text="".join(map(line, records)))
 

@@ -143,7 +143,7 @@ def test_a_copy_that_will_differ_is_warned_of(folder):
                 ("small", "retention.bytes=3", "retention.bytes=3"),
                 ("keyed", "cleanup.policy=compact", "is compacted"),
                 ("stamped", "message.timestamp.type=LogAppendTime", "replaces")):
-            cluster.create_topic(topic, 1, "--config", setting)
+            cluster.create_topic(topic, 1, "--config", setting, "--config", "retention.ms=-1")
             expect_equal(write(cluster, topic, records, "-q").count(words), 1)
         register(cluster[1], "brief-value", avro("Bet"))
         expect_in("subject brief-value", write(cluster, "brief", [{"value": "v"}]))

@@ -24,6 +24,8 @@ constexpr auto kPollTime = std::chrono::milliseconds(200);
 constexpr auto kCommitInterval = std::chrono::seconds(1);
 // How long to try the commit that no other follows.
 constexpr auto kLastCommitTime = std::chrono::seconds(5);
+// How long a reader of the output may hold up a commit while the other members wait to rebalance.
+constexpr auto kReaderTimeAtRebalance = std::chrono::seconds(3);
 // Most transactions end sooner.
 constexpr auto kHeldBackNoticeTime = std::chrono::seconds(5);
 
@@ -231,6 +233,9 @@ rt::Task<ClientResult<void>> ConsumeRun::commit(client::GroupMember& member) {
   for (const auto& [partition, offset] : positions_) {
     offsets.push_back({.partition = partition, .offset = offset, .metadata = {}});
   }
+  while (!co_await out_.finish_by(cluster_->loop().now() + kReaderTimeAtRebalance)) {
+    if (member.must_join()) co_return {};
+  }
   if (!co_await out_.deliver()) co_return {};
   const Result done = co_await member.commit(std::move(offsets));
   if (!done && client::Cluster::worth_retrying(done.error())) co_return done;
@@ -279,10 +284,14 @@ rt::Task<ClientResult<void>> ConsumeRun::set_end(client::Consumer& consumer) {
 rt::Task<ClientResult<void>> ConsumeRun::step(client::Consumer& consumer) {
   rt::Loop& loop = cluster_->loop();
   CO_TRY(co_await set_end(consumer));
+  if (out_.text().size() >= kFlushBytes) {
+    co_await out_.flush(loop.now() + kPollTime);
+    co_return {};
+  }
   auto batch = CO_TRY(co_await consumer.poll(loop.now()));
   if (!batch) {
     // Nothing is here: what was made goes out before the wait.
-    co_await out_.flush();
+    co_await out_.flush(loop.now() + kPollTime);
     batch = CO_TRY(co_await consumer.poll(loop.now() + kPollTime));
   }
   if (!batch && !over(consumer)) {
@@ -291,7 +300,6 @@ rt::Task<ClientResult<void>> ConsumeRun::step(client::Consumer& consumer) {
     if (loop.now() >= held_back_notice_at_) say_held_back(consumer);
   }
   if (batch) CO_TRY(co_await print(&*batch));
-  if (out_.text().size() >= kFlushBytes) co_await out_.flush();
   if (progress_.due()) show_progress(consumer);
   co_return {};
 }

@@ -105,9 +105,9 @@ void OutputStream::start_write() {
   scope_.spawn(write(last_record));
 }
 
-rt::Task<> OutputStream::flush() {
-  while (busy_) co_await written_.wait();
-  start_write();
+rt::Task<> OutputStream::flush(base::Instant deadline) {
+  while (busy_ && loop_->now() < deadline) co_await written_.wait(deadline);
+  if (!busy_) start_write();
 }
 
 rt::Task<> OutputStream::finish() {
@@ -116,16 +116,10 @@ rt::Task<> OutputStream::finish() {
 }
 
 rt::Task<bool> OutputStream::finish_by(base::Instant deadline) {
-  while (busy_ || !text_.empty()) {
-    if (!busy_) {
-      start_write();
-    } else if (loop_->now() < deadline) {
-      co_await written_.wait(deadline);
-    } else {
-      co_return false;
-    }
-  }
-  co_return true;
+  co_await flush(deadline);
+  if (!text_.empty()) co_return false;
+  co_await flush(deadline);
+  co_return !busy_;
 }
 
 rt::Task<bool> OutputStream::deliver() {

@@ -27,8 +27,9 @@ class OutputStream {
   [[nodiscard]] std::string& text() { return text_; }
   // Says that what is added next is the text of another record.
   void begin_record() { last_record_ = text_.size(); }
-  // Begins to write it, once what was there before is written.
-  rt::Task<> flush();
+  // Begins to write it, once what was there before is written. It stays if the deadline comes
+  // first.
+  rt::Task<> flush(base::Instant deadline = base::kNever);
   // Writes it all, and waits for it.
   rt::Task<> finish();
   // The same, but false if the deadline comes first. The writing then continues.
