@@ -85,6 +85,19 @@ def test_a_removed_tier_is_emptied_after_its_settings_are_gone(folder):
 
 
 @guards("deletion")
+def test_a_deleted_key_leaves_the_store_of_a_quiet_topic(folder):
+    with Site(folder, "main", 1, SOON | {"moldau.tier.sync.ms": 1000}) as site:
+        site.tiered("users", 1, "cleanup.policy=compact", "delete.retention.ms=100")
+        site.write("users", [f"{SECRET}:{SECRET}", "bob:stays"], "-K", ":")
+        site.write("users", [f"{SECRET}:"], "-K", ":", "--null")
+        site.tier("sync")
+        expect(holders(site.store), "the store never had the key")
+        site.run("config", "set", "topic", "users", "segment.ms=100")
+        site.wait("the store is rid of it", lambda: not holders(site.store))
+        expect("stays" in site.read("users"), "only the key is gone")
+
+
+@guards("deletion")
 def test_a_compacted_key_is_owed_until_it_has_left_the_store(folder):
     with Site(folder, "main", 1, SOON) as site:
         site.tiered("users", 1, "cleanup.policy=compact", "delete.retention.ms=100",
