@@ -70,3 +70,15 @@ def test_a_drained_broker_stays_empty_while_it_is_down_and_afterwards(folder):
         cluster.run(*said.split("To undo that: moldau ")[1].splitlines()[0].split())
         cluster.wait("broker 3 takes replicas again", lambda: cluster.run(
             "topic", "alter", "orders", "--replication-factor", 3))
+
+
+def test_a_drain_that_cannot_cordon_moves_the_replicas_and_fails(folder):
+    with Cluster(folder, [COMBINED, "broker"], SMALL, start=False) as cluster:
+        for node in cluster:
+            node.format("--release-version", "4.0")
+        cluster.start()
+        cluster.create_topic("orders", 2, "--replication-factor", 1)
+        said = cluster.run("cluster", "drain", 2, "--execute", status=1).stderr
+        expect("metadata.version 4.3" in said and "cluster remove" in said, said)
+        expect(holders(cluster, "orders") == [{1}, {1}], "a replica has stayed")
+        cluster.run("cluster", "remove", 2, "--execute")

@@ -225,7 +225,7 @@ def test_a_damaged_log_counts_up_to_its_damage_in_an_election(folder):
 
         def ends():
             # A replica finds its damage when it is read. Without a leader the reader waits.
-            read_for_a_moment(cluster, "a")
+            read_for_a_moment(cluster, damaged, "a")
             plan = cluster.query("cluster", "elect", "--without", gone.id)["partitions"]
             return {log["broker"]: log["end_offset"] for each in plan for log in each["logs"]}
 

@@ -164,7 +164,8 @@ rt::Task<> ReplicaRepair::settle_loss_of(ReplicaManager* replicas, base::TopicId
   const Partition::Use use(*partition);
   LOG_ERROR(replicas->loop().log(), "replication",
             "{topic}-{partition} goes on without the records that it has lost: no other replica "
-            "is eligible, or the election was unclean",
+            "is eligible, or the election was unclean. Consumers wait at the gap until every other "
+            "replica has responded, so start or replace the brokers that are down",
             partition->topic(), id.partition);
   replicas->loop().mark("last replica leads with a loss");
   // Should this fail, the replica withdraws once more after its next start.
