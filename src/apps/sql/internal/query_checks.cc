@@ -8,6 +8,8 @@
 
 #include <fmt/core.h>
 
+#include "sql/internal/probes.h"
+
 namespace moldau::sql::internal {
 namespace {
 
@@ -192,8 +194,9 @@ const Expr* tested_for_kind(const Expr& expr) {
 }
 
 // Whether the comparison reads what the test reads, and so cannot be there to keep the test from
-// failing.
+// failing. A probe (probes.h) always holds.
 bool reads_the_same(const Expr& comparison, const Expr& tested) {
+  if (comparison.kind == Expr::Kind::kCall) return comparison.word.starts_with(kProbeFunction);
   if (!is_comparison(comparison) || tested_for_kind(comparison) != nullptr) return false;
   return std::ranges::any_of(comparison.operands, [&](const Expr* operand) {
     const Expr& side = operand->unbracketed();
