@@ -120,6 +120,7 @@ def recipe_move_partitions_and_remove_a_node(site):
     eventually(lambda: replica_counts(a), {1: 2, 2: 2, 3: 2, 4: 2})
     a.run(drain)
     eventually(lambda: replica_counts(a)[3], 0)
+    a.run("moldau config unset broker 3 cordoned.log.dirs")
     a.run(alter)
     eventually(lambda: [len(each) for each in replicas(a, "orders")], [3] * 4)
     a.run(plan_removal)

@@ -86,7 +86,7 @@ def recipe_read_dropped_records(site):
 def give_up_damaged_records(site, command):
     """Broker 1 has damage in its first record, and broker 2 with the other replica is down."""
     a, b, c = hosts = start_three_machines(site)
-    create_orders_on_1_and_2(a)
+    create_orders_on_1_and_2(a, "--config min.insync.replicas=2")
     a.run("echo damaged | moldau produce orders; seq 60 | moldau produce orders")
     b.node.stop()
     a.node.stop()
