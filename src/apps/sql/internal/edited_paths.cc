@@ -33,6 +33,24 @@ bool is_mistyped(std::string_view a, std::string_view b, bool may_add) {
   return letters >= 4 && a[0] == b[1] && a[1] == b[0] && a.substr(2) == b.substr(2);
 }
 
+// Removes the text up to the next name of a member and its colon, and returns that name.
+std::optional<std::string_view> take_member_name(std::string_view& text) {
+  const char* at = text.begin();
+  const char* end = text.end();
+  while (at < end) {
+    if (*at++ != '"') continue;
+    const char* name = at;
+    while (at < end && *at != '"') at += *at == '\\' && at + 1 < end ? 2 : 1;
+    if (at == end) break;
+    const char* name_end = at++;
+    while (at < end && static_cast<unsigned char>(*at) <= ' ') ++at;
+    if (at == end || *at != ':') continue;
+    text = {at + 1, end};
+    return std::string_view(name, name_end);
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 void EditedPaths::add(std::string_view path, Edit edit) {
@@ -41,31 +59,38 @@ void EditedPaths::add(std::string_view path, Edit edit) {
   while (named.ends_with(']') && named.contains('[')) named = named.substr(0, named.rfind('['));
   std::optional<JsonPath> parsed = JsonPath::parse(named);
   if (!parsed || !named.contains('.')) return;
-  paths_
-      .emplace(path, Watched{.path = *std::move(parsed),
-                             .edit = edit,
-                             .last_name = folded_name(named.substr(named.rfind('.'))),
-                             .all_names = folded_name(named)})
-      .first->second.edit.of_patch |= edit.of_patch;
+  const std::size_t dot = named.rfind('.');
+  const std::size_t quote = named.ends_with('"') ? named.rfind(".\"") : dot;
+  const auto [entry, added] =
+      paths_.emplace(path, Watched{.path = *std::move(parsed),
+                                   .edit = edit,
+                                   .last_name = folded_name(named.substr(std::min(quote, dot))),
+                                   .last_part = folded_name(named.substr(dot)),
+                                   .all_names = folded_name(named)});
+  entry->second.edit.of_patch |= edit.of_patch;
+  if (added) ++unmatched_;
 }
 
-bool EditedPaths::is_unmatched(std::string_view path) const {
-  const auto found = paths_.find(path);
-  return found != paths_.end() && !found->second.matched;
+bool EditedPaths::needs_check(std::string_view text) {
+  if (unmatched_ == 0) return false;
+  text = json_text_in(text);
+  while (const std::optional<std::string_view> name = take_member_name(text)) {
+    const std::size_t hash = std::hash<std::string_view>()(*name);
+    if (unlike_.contains(hash)) continue;
+    for (const auto& [path, watched] : paths_) {
+      if (!watched.matched && resembles(watched, *name)) return true;
+    }
+    if (unlike_.size() < kUnlikeNamesMax) unlike_.insert(hash);
+  }
+  return false;
 }
 
-bool EditedPaths::resembles(Watched& watched, std::string_view name) {
-  const std::size_t hash = std::hash<std::string_view>()(name);
-  if (watched.unlike.contains(hash)) return false;
+bool EditedPaths::resembles(const Watched& watched, std::string_view name) {
   const std::string whole = folded_name(name);
   const bool may_add = watched.edit.may_add;
-  if (whole == watched.last_name || whole == watched.all_names ||
-      is_mistyped(whole, watched.last_name, may_add) ||
-      (!may_add && folded_name(name.substr(name.rfind('.') + 1)) == watched.last_name)) {
-    return true;
-  }
-  if (watched.unlike.size() < kUnlikeNamesMax) watched.unlike.insert(hash);
-  return false;
+  return whole == watched.last_name || whole == watched.last_part || whole == watched.all_names ||
+         is_mistyped(whole, watched.last_name, may_add) ||
+         (!may_add && folded_name(name.substr(name.rfind('.') + 1)) == watched.last_name);
 }
 
 // A query may name each place that a field can have.
@@ -80,22 +105,23 @@ bool EditedPaths::is_edited(const char* value, std::string_view root,
 std::optional<std::string> EditedPaths::check(std::string_view path, std::string_view root,
                                               const JsonMembers& members) {
   const auto found = paths_.find(path);
-  if (found == paths_.end() || root.empty()) return std::nullopt;
+  if (found == paths_.end() || found->second.matched || root.empty()) return std::nullopt;
   Watched& watched = found->second;
-  watched.matched = watched.matched || !watched.path.find(root, members).value.empty();
-  if (watched.matched) return std::nullopt;
-  for (std::size_t at = root.find('"'); at != root.npos; at = root.find('"', at)) {
-    std::size_t end = at + 1;
-    while (root[end] != '"') end += root[end] == '\\' ? 2U : 1U;
-    const std::string_view name = root.substr(at + 1, end - at - 1);
-    at = root.find_first_not_of(base::kWhitespace, end + 1);
-    if (at == root.npos || root[at] != ':' || !resembles(watched, name)) continue;
-    if (is_edited(&root[root.find_first_not_of(base::kWhitespace, at + 1)], root, members))
+  if (!watched.path.find(root, members).value.empty()) {
+    watched.matched = true;
+    --unmatched_;
+    return std::nullopt;
+  }
+  std::string_view rest = root;
+  while (const std::optional<std::string_view> name = take_member_name(rest)) {
+    if (!resembles(watched, *name) ||
+        is_edited(base::trim(rest, base::kWhitespace).data(), root, members)) {
       continue;
+    }
     return fmt::format(
         "the path {0} has matched nothing, so the record's field {1} would be copied as it is; "
         "correct the path. If another field is meant, write {2}",
-        excerpt_of(path), excerpt_of(name),
+        excerpt_of(path), excerpt_of(*name),
         watched.edit.may_add ? "json_insert(), which adds one"
                              : "iif(json_type(value, PATH) IS NULL, value, ...) around the edit");
   }

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -15,7 +14,7 @@
 
 namespace moldau::sql::internal {
 
-// Of the names that one path remembers to be unlike its own. Others are compared for each record.
+// Of the names that a query remembers to be unlike its paths. Others are compared for each record.
 inline constexpr std::size_t kUnlikeNamesMax = 10'000;
 
 class EditedPaths {
@@ -27,8 +26,9 @@ class EditedPaths {
 
   void add(std::string_view path, Edit edit);
 
-  // Whether the path was added, and no document has had it yet.
-  [[nodiscard]] bool is_unmatched(std::string_view path) const;
+  // Whether the text has a name like that of a path which has matched nothing. This is the quick
+  // test for each record, and the text need not be well-formed.
+  [[nodiscard]] bool needs_check(std::string_view text);
   // Each returns the mistake that this document shows, if any. `members` are those of `root`.
   [[nodiscard]] std::optional<std::string> check(std::string_view path, std::string_view root,
                                                  const JsonMembers& members);
@@ -41,16 +41,18 @@ class EditedPaths {
     Edit edit;
     // Without case and separators.
     std::string last_name;
+    std::string last_part;  // behind the last dot, which may be within a name in quotes
     std::string all_names;
     bool matched = false;
-    std::unordered_set<std::size_t> unlike;  // hashes of names
   };
 
-  [[nodiscard]] static bool resembles(Watched& watched, std::string_view name);
+  [[nodiscard]] static bool resembles(const Watched& watched, std::string_view name);
   [[nodiscard]] bool is_edited(const char* value, std::string_view root,
                                const JsonMembers& members) const;
 
   std::map<std::string, Watched, std::less<>> paths_;
+  std::size_t unmatched_ = 0;
+  std::unordered_set<std::size_t> unlike_;  // hashes of names
 };
 
 }  // namespace moldau::sql::internal

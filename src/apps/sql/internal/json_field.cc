@@ -322,13 +322,15 @@ void JsonFields::check_edited_paths(std::string_view name, const Call& call) {
       std::ignore = find(*document, path);
   };
   std::optional<std::string> mistake;
-  if (name == "json_patch" && has_document()) {
+  if (name == "json_patch") {
     std::ranges::for_each(removed_by_patches_, count);
-    mistake = edited_paths_.check_patches(document->root, document->members);
+    if (edited_paths_.needs_check(call.text(0)) && has_document())
+      mistake = edited_paths_.check_patches(document->root, document->members);
   } else if (name == "json_remove" || name == "json_replace" || name == "json_set") {
+    const bool checks = edited_paths_.needs_check(call.text(0));
     for (std::size_t i = 1; i < call.arguments.size(); i += name == "json_remove" ? 1 : 2) {
       count(call.text(i));
-      if (!mistake && edited_paths_.is_unmatched(call.text(i)) && has_document())
+      if (checks && !mistake && has_document())
         mistake = edited_paths_.check(call.text(i), document->root, document->members);
     }
   }

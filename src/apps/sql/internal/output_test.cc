@@ -119,8 +119,9 @@ TEST(Output, MakesNoRowOfARecordWhoseFieldAPathMisses) {
   };
   for (const char* edit :
        {"json_set(value, '$.card_no', '')", "json_replace(value, '$.a.cardNo', '')",
-        "json_remove(value, '$.a[0].crad_no')", "json_remove(value, '$.a[0].card_nos')",
-        R"(json_patch(value, '{"card_no":null}'))", R"(json_patch(value, '{"card_no":""}'))",
+        "json_remove(value, '$.a[0].crad_no')", R"(json_set(value, '$.b."card.no"', ''))",
+        "json_remove(value, '$.a[0].card_nos')", R"(json_patch(value, '{"card_no":null}'))",
+        R"(json_patch(value, '{"card_no":""}'))",
         "json_patch(value, json_object('b', json_object('card_no', key)))"}) {
     EXPECT_EQ(made(edit), 1U) << edit;
   }
