@@ -105,7 +105,12 @@ bool ClientConnection::settle_seat(bool spoken) {
 ClientConnection::Look ClientConnection::look(base::Instant now) {
   if (is_link_) return {};
   // An idle connection, too, has to see the deletion before a new user gets the name.
-  if (has_outlived_password(now) && !is_between_nodes() && !closing_) {
+  // A voter's connection may not have been served a request of nodes yet.
+  const auto is_of_voter = [this] {
+    return listener_->kind == ListenerKind::kController && frames_.claims_node() &&
+           processor_->may_be_node(context());
+  };
+  if (has_outlived_password(now) && !is_between_nodes() && !closing_ && !is_of_voter()) {
     close_for_lost_account();
     close();
   }
