@@ -63,6 +63,11 @@ def key_separators(client):
            and b"line 2: -K would split the line inside quotes" in said, f"{got} {said}")
     got, _ = sent(client, "quoted-raw", table, "-K", ",", "--raw")
     expect(got[1] == ('"Smith', ' Ann",5'), f"{got}")
+    got, said = sent(client, "objects", b'{tag}:1\n{"id":7}:{"n":1}\n', "-K", ":", status=1)
+    expect(got == [("{tag}", "1")] and b"line 2: -K would split the line inside a JSON" in said,
+           f"{got} {said}")
+    got = sent(client, "object-keys", b'{"id":"{"}={"n":1}\n', "-K", "=")
+    expect(got == ([('{"id":"{"}', '{"n":1}')], b""), f"{got}")
     got = sent(client, "inches", b'5" disk:{"a":1}\n', "-K", ":")
     expect(got == ([('5" disk', '{"a":1}')], b""), f"{got}")
     got = sent(client, "commas", b'a,1\nb,2\nc,{"d":3,"e":4}\n', "-K", ",")

@@ -36,6 +36,20 @@ bool is_inside_quotes(std::string_view line, std::size_t at) {
   return inside && line.substr(at).contains(quote);
 }
 
+// As the first colon of {"id":7}:{"n":1} is.
+bool is_inside_object(std::string_view line, std::size_t at) {
+  if (!line.starts_with('{') || !line.substr(0, at).contains('"')) return false;
+  int depth = 0;
+  bool quoted = false;
+  for (std::size_t i = 0; i < at; ++i) {
+    if (line[i] == '"') quoted = !quoted;
+    if (line[i] == '{' && !quoted) ++depth;
+    if (line[i] == '}' && !quoted) --depth;
+    if (line[i] == '\\') ++i;
+  }
+  return depth > 0;
+}
+
 csv::Typing csv_typing_of(const std::optional<SchemaEncoding>& encoding) {
   if (!encoding) return {};
   return {.schema = encoding->loaded().schema.get(), .message = encoding->options().message};
@@ -370,6 +384,11 @@ std::expected<InputRecord, std::string> ProduceRun::record_of(std::string_view l
       if (!plan_.lines.raw && is_inside_quotes(line, at)) {
         return std::unexpected(
             "-K would split the line inside quotes; use --csv, --json-lines or a separator that no "
+            "key holds, or give --raw to split it there");
+      }
+      if (!plan_.lines.raw && is_inside_object(line, at)) {
+        return std::unexpected(
+            "-K would split the line inside a JSON object; use --json-lines or a separator that no "
             "key holds, or give --raw to split it there");
       }
       record.key = base::as_bytes(line.substr(0, at));
