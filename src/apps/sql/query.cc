@@ -335,6 +335,12 @@ void Query::State::expect_patch(const Expr& patch, const std::string& parent) {
 void Query::State::expect_paths_of(const Expr& expr) {
   if (expr.is(Expr::Kind::kCall, {"json_patch"}) && expr.operands.size() == 2)
     expect_patch(expr.operands[1]->unbracketed(), "$");
+  if (expr.kind == Expr::Kind::kNullTest || expr.is(Expr::Kind::kOperator, {"is", "is not"}) ||
+      expr.is(Expr::Kind::kCall, {"coalesce", "ifnull", "count"})) {
+    for (const Expr* tested : expr.operands) {
+      for (const Expr* path : tested->unbracketed().json_paths()) fields.allow_missing(path->word);
+    }
+  }
   // These ask whether a field is there, or only add it.
   if (expr.is(Expr::Kind::kCall, {"json_type", "json_insert"})) return;
   for (const Expr* path : expr.json_paths()) {
@@ -571,6 +577,7 @@ Result<void> Query::State::judge(internal::Judged judged) {
   using internal::Blame;
   // The tables of a rehearsal are empty.
   if (!context.rehearsing) comparisons.judge(functions, judged);
+  if (!context.rehearsing && judged == internal::Judged::kAll) fields.reject_misspelt();
   if (!functions.mistake) return {};
   const internal::Mistake found = *std::exchange(functions.mistake, std::nullopt);
   if (context.rehearsing || context.observer->tolerates(found.text)) return {};

@@ -11,14 +11,6 @@
 namespace moldau::sql::internal {
 namespace {
 
-// cardNumber, card_number and "Card number" are one name.
-std::string folded_name(std::string_view spelled) {
-  std::string name;
-  base::append_json_unescaped(name, spelled);
-  std::erase_if(name, [](char one) { return std::string_view("$.\"_- ").contains(one); });
-  return base::lower(name);
-}
-
 // Whether the two differ by one slip. Short names do that by chance, as "name" and "game" do. The
 // name of a new field has more room, since it is often made from that of another.
 bool is_mistyped(std::string_view a, std::string_view b, bool may_add) {
@@ -53,6 +45,30 @@ std::optional<std::string_view> take_member_name(std::string_view& text) {
 
 }  // namespace
 
+std::string folded_name(std::string_view spelled) {
+  std::string name;
+  base::append_json_unescaped(name, spelled);
+  std::erase_if(name, [](char one) { return std::string_view("$.\"_- ").contains(one); });
+  return base::lower(name);
+}
+
+std::optional<SpelledField> field_spelled_like(std::string_view folded,
+                                               const JsonMembers& members) {
+  for (const JsonMember& member : members) {
+    const std::string name = folded_name(member.name);
+    if (name.empty() || !folded.starts_with(name)) continue;
+    if (name == folded)
+      return SpelledField{.path = std::string(member.name), .value = member.value};
+    JsonMembers inner;
+    if (!member.value.starts_with('{') || !walk_json(member.value, &inner)) continue;
+    if (auto found = field_spelled_like(folded.substr(name.size()), inner)) {
+      found->path = fmt::format("{}.{}", member.name, found->path);
+      return found;
+    }
+  }
+  return std::nullopt;
+}
+
 void EditedPaths::add(std::string_view path, Edit edit) {
   // An element that an array lacks hides nothing, so the array's own path is what has to match.
   std::string_view named = path;
@@ -78,7 +94,10 @@ bool EditedPaths::needs_check(std::string_view text) {
     const std::size_t hash = std::hash<std::string_view>()(*name);
     if (unlike_.contains(hash)) continue;
     for (const auto& [path, watched] : paths_) {
-      if (!watched.matched && resembles(watched, *name)) return true;
+      if (watched.matched) continue;
+      // As "number" may be the end of $.card_number.
+      const bool may_end = !watched.edit.may_add && watched.last_name.ends_with(folded_name(*name));
+      if (may_end || resembles(watched, *name)) return true;
     }
     if (unlike_.size() < kUnlikeNamesMax) unlike_.insert(hash);
   }
@@ -112,20 +131,26 @@ std::optional<std::string> EditedPaths::check(std::string_view path, std::string
     --unmatched_;
     return std::nullopt;
   }
-  std::string_view rest = root;
-  while (const std::optional<std::string_view> name = take_member_name(rest)) {
-    if (!resembles(watched, *name) ||
-        is_edited(base::trim(rest, base::kWhitespace).data(), root, members)) {
-      continue;
-    }
+  const auto missed = [&](std::string_view name) {
     return fmt::format(
         "the path {0} has matched nothing, so the record's field {1} would be copied as it is; "
         "correct the path. If another field is meant, write {2}",
-        excerpt_of(path), excerpt_of(*name),
+        excerpt_of(path), excerpt_of(name),
         watched.edit.may_add ? "json_insert(), which adds one"
                              : "iif(json_type(value, PATH) IS NULL, value, ...) around the edit");
+  };
+  std::string_view rest = root;
+  while (const std::optional<std::string_view> name = take_member_name(rest)) {
+    if (resembles(watched, *name) &&
+        !is_edited(base::trim(rest, base::kWhitespace).data(), root, members)) {
+      return missed(*name);
+    }
   }
-  return std::nullopt;
+  // A new field may well be a nested one that is made flat.
+  if (watched.edit.may_add) return std::nullopt;
+  const std::optional<SpelledField> nested = field_spelled_like(watched.all_names, members);
+  if (!nested || is_edited(nested->value.data(), root, members)) return std::nullopt;
+  return missed(nested->path);
 }
 
 std::optional<std::string> EditedPaths::check_patches(std::string_view root,

@@ -17,6 +17,17 @@ namespace moldau::sql::internal {
 // Of the names that a query remembers to be unlike its paths. Others are compared for each record.
 inline constexpr std::size_t kUnlikeNamesMax = 10'000;
 
+// cardNumber, card_number and "Card number" are one name, and so is the path $.card.number.
+[[nodiscard]] std::string folded_name(std::string_view spelled);
+
+struct SpelledField {
+  std::string path;  // its names as the document has them, with dots between
+  std::string_view value;
+};
+// The field among or within these members whose path has that folded name.
+[[nodiscard]] std::optional<SpelledField> field_spelled_like(std::string_view folded,
+                                                             const JsonMembers& members);
+
 class EditedPaths {
  public:
   struct Edit {

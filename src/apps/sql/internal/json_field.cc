@@ -131,6 +131,7 @@ void JsonFields::expect_edit(std::string_view path, EditedPaths::Edit edit) {
   edited_paths_.add(path, edit);
   if (edit.may_add) return;
   expect(path);
+  allow_missing(path);  // edited_paths_ judges its spelling
   if (edit.of_patch) removed_by_patches_.emplace_back(path);
 }
 
@@ -144,6 +145,27 @@ void JsonFields::expect_patch(std::string_view patch, const std::string& parent,
     std::string name;
     base::append_json_unescaped(name, member.name);
     expect_patch(member.value, path_of_member(parent, name), depth + 1);
+  }
+}
+
+void JsonFields::allow_missing(std::string_view path) {
+  const auto field = fields_.find(path);
+  if (field != fields_.end()) field->second.may_be_missing = true;
+}
+
+void JsonFields::reject_misspelt() {
+  for (const auto& [path, field] : fields_) {
+    if (!field.expected || field.may_be_missing || field.other_spelling.empty()) continue;
+    // A query that names both spellings knows of them.
+    const auto is_alike = [name = folded_name(path)](const auto& one) {
+      return folded_name(one.first) == name;
+    };
+    if (std::ranges::count_if(fields_, is_alike) > 1) continue;
+    functions_->reject(
+        Blame::kQuery,
+        fmt::format("no record that the query has looked into has the field {}, and some have {}; "
+                    "write that name. json_type(value, PATH) asks whether a field is there",
+                    excerpt_of(path), excerpt_of(field.other_spelling)));
   }
 }
 
@@ -171,6 +193,10 @@ Result<std::string_view> JsonFields::find(const Document& document, std::string_
   }
   const JsonPath::Found found = field.path->find(document.root, document.members);
   if (!found.value.empty()) field.expected = false;
+  if (field.expected && field.documents < kSpellingDocumentsMax && field.other_spelling.empty()) {
+    if (auto other = field_spelled_like(folded_name(path), document.members))
+      field.other_spelling = std::move(other->path);
+  }
   if (field.expected && ++field.documents == sought_after_) may_miss_ = true;
   if (found.repeated && !functions_->has_warned("repeated")) {
     functions_->warn("repeated",

@@ -20,6 +20,9 @@ inline constexpr std::string_view kMalformedJson = "malformed JSON";
 // Of the paths that a query remembers. Others are parsed for each record.
 inline constexpr std::size_t kFieldsMax = 2000;
 
+// So many of the first documents that lack a field are searched for another spelling of it.
+inline constexpr std::uint64_t kSpellingDocumentsMax = 100;
+
 class JsonFields {
  public:
   struct Document {
@@ -50,6 +53,10 @@ class JsonFields {
   void expect_edit(std::string_view path, EditedPaths::Edit edit);
   // The same for the members of a text that json_patch() merges into the object at `parent`.
   void expect_patch(std::string_view patch, const std::string& parent, int depth = 0);
+  // The query asks whether this expected path is NULL, or gives it a default.
+  void allow_missing(std::string_view path);
+  // At the end of a query: rejects a path that the documents had only in another spelling.
+  void reject_misspelt();
   // Warns of each expected path that enough documents have lacked. With `last`, one is enough.
   void warn_of_missing(bool last);
 
@@ -59,6 +66,8 @@ class JsonFields {
     std::uint64_t documents = 0;                     // that have lacked it
     bool expected = false;                           // until a document has it
     serde::CountOf unit = serde::CountOf::kNothing;  // of its last counted time
+    bool may_be_missing = false;
+    std::string other_spelling;  // in a document that has lacked it
   };
 
   // Each record looks its paths up, and they are too short to be worth a call of memcmp.

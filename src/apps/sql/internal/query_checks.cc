@@ -8,6 +8,7 @@
 
 #include <fmt/core.h>
 
+#include "sql/internal/functions.h"
 #include "sql/internal/probes.h"
 
 namespace moldau::sql::internal {
@@ -208,6 +209,62 @@ bool reads_the_same(const Expr& comparison, const Expr& tested) {
   });
 }
 
+bool is_order(const Expr& expr) { return expr.is(Expr::Kind::kOperator, {"<", "<=", ">", ">="}); }
+
+bool is_date_without_quotes(const Expr& expr) {
+  return expr.is(Expr::Kind::kOperator, {"-"}) &&
+         sqlite3_strglob("[12][09][0-9][0-9]-[01][0-9]-[0-3][0-9]",
+                         std::string(expr.text).c_str()) == 0;
+}
+
+std::string constant_advice(const Expr& text) {
+  return fmt::format(
+      "{0} is a text, which is the same in each row; a field of JSON is value ->> {0}", text.text);
+}
+
+// What SQLite runs, and nobody means.
+std::optional<std::string> slip_in(const Expr& expr) {
+  using enum Expr::Kind;
+  if (expr.operands.empty()) return std::nullopt;
+  const Expr& first = *expr.operands.front();
+  const Expr& last = *expr.operands.back();
+  if (expr.is(kOperator, {"=", "==", "<>", "!="}) && (first.kind == kNull || last.kind == kNull))
+    return fmt::format("{} NULL holds for no row; write IS NULL or IS NOT NULL", expr.word);
+  if (is_order(expr) && is_order(first)) {
+    return fmt::format("SQLite compares the 0 or 1 of {} with {}; write a < x AND x < b",
+                       first.text, last.text);
+  }
+  if (expr.is(kOperator, {"and", "or"}) && last.kind == kLiteral && last.word != "0" &&
+      last.word != "1") {
+    return fmt::format(
+        "{} stands alone as a condition; for one of several values, write x IN (a, b)", last.text);
+  }
+  if (is_date_without_quotes(expr))
+    return fmt::format("{0} is a subtraction; a date has quotes: '{0}'", expr.text);
+  if (expr.is(kCall, {"strftime"}) && first.is_string() && !first.word.contains('%')) {
+    return fmt::format(
+        "strftime() takes its format first, and {} has no %; write strftime('%Y-%m-%d %H:%M', x)",
+        first.text);
+  }
+  if (expr.is(kCall, {"sum", "total", "avg"}) && first.is_string() && !is_numeric(first.word))
+    return constant_advice(first);
+  return std::nullopt;
+}
+
+// A text that stands where a column is meant. One that the result has too is a label.
+const Expr* constant_key_of(const syntax::Select& select) {
+  std::vector<const Expr*> keys;
+  for (const syntax::Ordering& one : select.order) keys.push_back(one.key);
+  for (const syntax::Core& core : select.cores)
+    keys.insert(keys.end(), core.groups.begin(), core.groups.end());
+  for (const syntax::Core& core : select.cores) {
+    for (const syntax::Item& item : core.items)
+      std::erase_if(keys, [&](const Expr* key) { return same_expression(*key, *item.expr); });
+  }
+  const auto found = std::ranges::find_if(keys, &Expr::is_string);
+  return found == keys.end() ? nullptr : *found;
+}
+
 }  // namespace
 
 std::vector<const Expr*> with_kinds_first(const Expr& condition) {
@@ -289,7 +346,12 @@ Result<void> check_precedence(const syntax::Tree& tree) {
 }
 
 std::optional<std::string> mistake_in(const syntax::Tree& tree) {
+  for (const syntax::Select& select : tree.selects) {
+    if (const Expr* key = constant_key_of(select))
+      return constant_advice(*key) + ", and the name of a column has no single quotes";
+  }
   for (const Expr& expr : tree.expressions) {
+    if (auto slip = slip_in(expr)) return slip;
     if (expr.kind == Expr::Kind::kCast && !means_what_it_says(expr.name)) {
       return fmt::format(
           "SQLite has no type {}, and this CAST would give a number; write CAST(x AS TEXT), "

@@ -129,6 +129,58 @@ TEST(Mistakes, FailTheQueryWhereOtherDialectsRefuse) {
   });
 }
 
+TEST(Mistakes, FailTheQueryForWhatNobodyMeans) {
+  expect_mistakes({
+      {"SELECT 1 FROM t WHERE value ->> 'ok' = NULL", "write IS NULL"},
+      {"SELECT 1 FROM t WHERE NULL != key", "write IS NULL"},
+      {"SELECT 1 FROM t WHERE 6 < value ->> 'n' <= 7", "a < x AND x < b"},
+      {"SELECT 1 FROM t WHERE value ->> 'name' = 'bob' OR 'ann'", "x IN (a, b)"},
+      {"SELECT 1 FROM t WHERE value ->> 'n' = 5 OR 6", "x IN (a, b)"},
+      {"SELECT 1 FROM t WHERE timestamp > 2026-06-01", "a date has quotes"},
+      {"SELECT strftime('YYYY-MM', timestamp), count(*) FROM t GROUP BY 1", "has no %"},
+      {"SELECT sum('n') FROM t", "value ->> 'n'"},
+      {"SELECT key FROM t ORDER BY 'n' DESC LIMIT 1", "value ->> 'n'"},
+      {"SELECT count(*) FROM t GROUP BY 'name'", "value ->> 'name'"},
+  });
+  for (const char* sql : {
+           "SELECT 1 FROM t WHERE 1 AND key IS NOT NULL AND 1 OR 0",
+           "SELECT (offset < 1) < (offset < 2), offset < 1 = offset < 2, 2026 - 10 - 11 FROM t",
+           "SELECT 'all', count('x'), sum('1') FROM t GROUP BY 'all' ORDER BY 'all'",
+           "SELECT row_number() OVER (ORDER BY 'x') FROM t",
+       }) {
+    EXPECT_EQ(warnings_of(sql), "") << sql;
+  }
+}
+
+TEST(Mistakes, FailTheQueryForAFieldInAnotherSpelling) {
+  const auto said_of = [](const std::string& columns) {
+    testing::MemorySource source = testing::with_values(
+        {R"({"user_id":1,"card":{"number":"4111"},"old":2})", R"({"user_id":2,"Old":3})"});
+    return testing::answer(source, "SELECT " + columns + " FROM t");
+  };
+  for (const auto& [columns, part] : {
+           std::pair("sum(value ->> 'userId')", "some have 'user_id'"),
+           std::pair("max(json_extract(value, '$.Card.number'))", "some have 'card.number'"),
+           std::pair("max(value ->> 'card_number')", "some have 'card.number'"),
+           std::pair("json_remove(value, '$.cardNumber')", "'card.number' would be copied"),
+           std::pair("json_replace(value, '$.card_number', '')", "'card.number' would be copied"),
+       }) {
+    const std::string said = said_of(columns);
+    EXPECT_TRUE(fails(said) && said.contains(part)) << columns << ": " << said;
+  }
+  for (const char* columns : {
+           "sum(value ->> 'Old')",
+           "count(value ->> 'userId')",
+           "value ->> 'userId' IS NULL",
+           "value ->> 'userId', value ->> 'user_id'",
+           "value ->> 'number', value ->> 'id'",
+           "json_remove(value, '$.card_number', '$.card.number')",
+           "json_set(value, '$.card_number', 1)",
+       }) {
+    EXPECT_FALSE(fails(said_of(columns))) << columns << ": " << said_of(columns);
+  }
+}
+
 TEST(Warnings, AreGivenWhereOtherDialectsDiffer) {
   expect_warnings({
       {"SELECT sum(value ->> 'n') / count(*) FROM t", "drops the fraction"},
