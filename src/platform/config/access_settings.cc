@@ -85,12 +85,12 @@ void read_access(ValuesReader& values, BrokerConfig& config) {
   access.http_data_localhost = values.boolean("moldau.http.data.localhost");
   access.console_write = values.boolean("moldau.console.write");
   access.http_metrics_login = values.boolean("moldau.http.metrics.login");
-  const std::string token = values.maybe_text("moldau.http.metrics.token").value_or("");
-  values.require(token.empty() || token.size() >= kMetricsTokenBytesMin,
+  access.http_metrics_token = values.maybe_text("moldau.http.metrics.token").value_or("");
+  const std::size_t token_bytes = access.http_metrics_token.reveal().size();
+  values.require(token_bytes == 0 || token_bytes >= kMetricsTokenBytesMin,
                  "moldau.http.metrics.token",
                  "moldau.http.metrics.token is so short that it can be guessed: make one with "
                  "openssl rand -hex 16");
-  access.http_metrics_token = token;
 }
 
 }  // namespace internal
