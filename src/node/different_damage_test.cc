@@ -154,6 +154,9 @@ TEST_F(DifferentDamage, AReplicaThatReturnsFillsTheHolesOfThoseThatWentOn) {
   spoil(1, {8});
   spoil(2, {2});
   expect_wait_at(8);
+  // The stop empties the journal, whose replay would bring the record back.
+  cluster_.stop(1);
+  start(1);
   cluster_.crash(1, sim::CrashKind::kPower);
   start(1);
   expect_wait_at(8);

@@ -196,8 +196,10 @@ def replication_factor_drain_rebalance(cluster):
     held = [broker["replicas"] for broker in cluster.document("cluster")["brokers"]]
     expect(held[2] == 0, f"replicas by broker: {held}")
 
-    cluster.run("config", "set", "broker", "all", "moldau.balance.exclude.topics=_*")
     cluster.run("config", "unset", "broker", "3", "cordoned.log.dirs")
+    wait_for("the internal topics have grown again", lambda: all(
+        len(one["isr"]) == 3 for topic in topics if topic.startswith("__")
+        for one in cluster.partitions(topic)) and not cluster.document("cluster", "moves"))
     cluster.run("cluster", "rebalance", "--execute")
     held = [broker["replicas"] for broker in cluster.document("cluster")["brokers"]]
     expect(max(held) - min(held) <= 1, f"replicas by broker: {held}")
@@ -206,7 +208,6 @@ def replication_factor_drain_rebalance(cluster):
     expect(cluster.document("cluster", "rebalance")["moves"] == [], "a second plan")
     expect(cluster.read("moved") == lines, "records were lost")
     cluster.run("topic", "alter", *topics, "-r", "3")
-    cluster.run("config", "unset", "broker", "all", "moldau.balance.exclude.topics")
 
 
 def a_slow_move_is_interrupted_and_cancelled(cluster):

@@ -172,7 +172,7 @@ TEST(SettingsRules, AListenersOwnKeyOverrulesNothing) {
 TEST(SettingsRules, AFindingOfALineNamesIt) {
   const auto findings = check_text("num.partition=3\n");
   ASSERT_EQ(findings.size(), 1u);
-  EXPECT_EQ(findings[0].where, "f:11");
+  EXPECT_EQ(findings[0].where, "f:9");
   EXPECT_NE(findings[0].what.find("did you mean num.partitions?"), std::string::npos);
 }
 

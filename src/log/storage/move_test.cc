@@ -415,7 +415,11 @@ TEST(LogMove, ThatWaitsForItsTurnLeavesOtherLogsToCompaction) {
   Log* const waiting = world.open("k0", 0, compacted, 201);
   Log* const other = world.open("k1", 0, compacted, 202);
   for (Log* log : {waiting, other}) {
-    fill(world, *log, 50);
+    for (int i = 0; i < 50; ++i) {
+      const BatchSpec spec{.timestamp = now_of(world), .text = "v", .key = base::as_bytes("key")};
+      ASSERT_TRUE(world.append(*log, spec).has_value());
+    }
+    ASSERT_TRUE(world.durable(*log).has_value());
     log->set_high_watermark(log->end_offset());
   }
   world.storage->set_move_rate(20);

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -46,6 +47,7 @@ struct BatchSpec {
   base::ProducerEpoch producer_epoch{0};
   base::Sequence sequence{-1};
   std::string text;  // the first record's value, when not empty
+  std::optional<base::Bytes> key;
 };
 
 inline record::StoredBatch make_batch(const BatchSpec& spec) {
@@ -59,7 +61,7 @@ inline record::StoredBatch make_batch(const BatchSpec& spec) {
     std::string value =
         i == 0 && !spec.text.empty() ? spec.text : std::string(spec.value_bytes, 'v');
     const auto added = builder.add({.timestamp = base::Timestamp(spec.timestamp + spec.step * i),
-                                    .key = std::nullopt,
+                                    .key = spec.key,
                                     .value = base::as_bytes(value)});
     EXPECT_TRUE(added.has_value());
   }
