@@ -106,6 +106,7 @@ def test_a_drained_broker_is_cordoned_until_it_is_removed(folder):
         written = fill(cluster, "orders", "--replication-factor", 2)
         said = cluster.run("cluster", "drain", 3, "--execute").stdout
         expect(not is_used() and is_cordoned(), "a drain without balancing")
+        cluster.wait("a rolling restart can go on", lambda: cluster.query("cluster")["healthy"])
         cluster.run(*said.split("To undo that: moldau ")[1].splitlines()[0].split())
         cluster.set_on_all_brokers("broker", "all", "moldau.balance.enable", "true")
         cluster.wait("balancing fills broker 3", is_used)

@@ -18,7 +18,7 @@ Findings health_findings(const CheckFacts& facts) {
 
 bool ends_health(const Findings& findings) {
   return std::ranges::any_of(findings, [](const Finding& finding) {
-    return finding.rule.row().healthy == Healthy::kEnds;
+    return finding.rule.row().healthy == Healthy::kEnds && finding.gravity != Gravity::kNote;
   });
 }
 

@@ -57,8 +57,12 @@ void brokers_away(const CheckFacts& facts, Findings& found) {
   }
 }
 
+bool is_retired(const LogDirFacts& dir) { return dir.cordoned && dir.partitions == 0; }
+
 void disks(const CheckFacts& facts, Findings& found) {
   for (const BrokerFacts& broker : facts.cluster.brokers) {
+    // A drain leaves its broker so, and a rolling restart must go on beside it.
+    const bool drained = std::ranges::all_of(broker.dirs, is_retired);
     for (const LogDirFacts& dir : broker.dirs) {
       const std::string where = "broker " + id_text(broker.id) + ", " + dir.path;
       if (dir.failed) {
@@ -70,9 +74,9 @@ void disks(const CheckFacts& facts, Findings& found) {
                          .fix = "read the broker's log, repair the disk, then restart the broker"});
         continue;
       }
-      if (dir.cordoned && dir.partitions == 0) {
+      if (is_retired(dir)) {
         found.push_back(
-            {.gravity = Gravity::kWarning,
+            {.gravity = drained ? Gravity::kNote : Gravity::kWarning,
              .rule = "cordoned-directory",
              .where = where,
              .what = "the data directory is cordoned and holds no partition",

@@ -313,6 +313,17 @@ TEST(ClusterHealth, FollowsTheQuorum) {
   EXPECT_EQ(against_health(facts), Rules{"quorum-silent"});
 }
 
+TEST(ClusterHealth, StaysBesideADrainedBrokerAndEndsBesideOneUnusedDisk) {
+  CheckFacts facts = sound_cluster();
+  auto& dirs = facts.cluster.brokers[0].dirs;
+  dirs.push_back(dirs[0]);
+  dirs[0].cordoned = true;
+  EXPECT_TRUE(ends_health(health_findings(facts)));
+  dirs[1].cordoned = true;
+  EXPECT_EQ(against_health(facts), Rules{"cordoned-directory"});
+  EXPECT_FALSE(ends_health(health_findings(facts)));
+}
+
 TEST(ClusterHealth, FollowsDisksAndReplicas) {
   CheckFacts facts = sound_cluster();
   facts.topics["orders"]["unclean.leader.election.enable"] = "true";
