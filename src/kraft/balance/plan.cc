@@ -1,5 +1,6 @@
 #include "balance/plan.h"
 
+#include <algorithm>
 #include <array>
 #include <tuple>
 
@@ -95,6 +96,12 @@ std::unexpected<std::string> too_few(const Part& part, const std::string& messag
   return std::unexpected(message + (resident ? " (within the topic's moldau.residency)" : ""));
 }
 
+// A broker that is down reports no disks, and so counts as not cordoned.
+bool is_cordoned(const Placement& placement, base::BrokerId id) {
+  const auto& disks = std::ranges::find(placement.brokers, id, &PlacementBroker::id)->disks;
+  return !disks.empty() && std::ranges::all_of(disks, &Disk::cordoned);
+}
+
 std::string advice_to_cordon(base::BrokerId broker) {
   return fmt::format(
       "; that topic grows again unless you first run: moldau config set broker {} "
@@ -136,7 +143,8 @@ std::expected<MovePlan, std::string> plan_drain(const Placement& placement,
       std::erase_if(staying, leaves);
       const Seat to = best_taker(draft, part, staying, takers);
       if (to == kNoSeat) {
-        const bool grows = metadata::reserved_row(part.given->id.topic.view()) != nullptr;
+        const bool grows = metadata::reserved_row(part.given->id.topic.view()) != nullptr &&
+                           !is_cordoned(placement, draft.id(from));
         return too_few(part, fmt::format("{} has its replicas on {}, and no other broker is up to "
                                          "take the one of broker {}; end a cordon if there is one, "
                                          "add a broker, or keep fewer replicas: moldau topic alter "

@@ -119,6 +119,14 @@ TEST(MovePlan, ADrainThatCannotWorkSaysWhy) {
   EXPECT_TRUE(plan.error().starts_with("t-0 has no leader"));
 }
 
+TEST(MovePlan, ADrainAsksForACordonOnlyWhileThereIsNone) {
+  Placement placement = with_brokers({"", "", ""});
+  place(&placement, "__consumer_offsets", {1, 2, 3});
+  EXPECT_TRUE(plan_drain(placement, {BrokerId(3)}).error().ends_with("'cordoned.log.dirs=*'"));
+  placement.brokers[2].disks = {{.cordoned = true}};
+  EXPECT_TRUE(plan_drain(placement, {BrokerId(3)}).error().ends_with("--replication-factor 2"));
+}
+
 TEST(MovePlan, NewReplicasGoToOtherRacksAndTheLeaderStays) {
   Placement placement = with_brokers({"a", "a", "b", "b"});
   place(&placement, "t", {1}, 10);
