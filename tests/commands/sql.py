@@ -322,6 +322,12 @@ def sql_copies_no_field_that_a_mask_misses(client):
     expect([len(values) for values in found] == [1500, 1501, 0] and "4000" not in str(found),
            f"{[values[-1:] for values in found]}")
 
+    client.run("topic", "create", "moved-cards", "moved-public", "-p", "1")
+    client.run("produce", "moved-cards", text=b'{"card":"4000"}\n{"payment":{"card":"4000"}}\n')
+    client.run("sql", "--into", "moved-public", "--group", "moved-public",
+               "SELECT json_remove(value, '$.card') AS value FROM \"moved-cards\"", status=1)
+    expect("4000" not in str(values_in(client, "moved-public")), "a field that moved was copied")
+
 
 def sql_writes_no_record_that_expires_at_once(client):
     client.run("topic", "create", "archive", "-p", "1", *FOR_EVER)

@@ -84,17 +84,16 @@ void EditedPaths::add(std::string_view path, Edit edit) {
                                    .last_part = folded_name(named.substr(dot)),
                                    .all_names = folded_name(named)});
   entry->second.edit.of_patch |= edit.of_patch;
-  if (added) ++unmatched_;
+  if (added) unlike_.clear();
 }
 
 bool EditedPaths::needs_check(std::string_view text) {
-  if (unmatched_ == 0) return false;
+  if (paths_.empty()) return false;
   text = json_text_in(text);
   while (const std::optional<std::string_view> name = take_member_name(text)) {
     const std::size_t hash = std::hash<std::string_view>()(*name);
     if (unlike_.contains(hash)) continue;
     for (const auto& [path, watched] : paths_) {
-      if (watched.matched) continue;
       // As "number" may be the end of $.card_number.
       const bool may_end = !watched.edit.may_add && watched.last_name.ends_with(folded_name(*name));
       if (may_end || resembles(watched, *name)) return true;
@@ -124,17 +123,13 @@ bool EditedPaths::is_edited(const char* value, std::string_view root,
 std::optional<std::string> EditedPaths::check(std::string_view path, std::string_view root,
                                               const JsonMembers& members) {
   const auto found = paths_.find(path);
-  if (found == paths_.end() || found->second.matched || root.empty()) return std::nullopt;
-  Watched& watched = found->second;
-  if (!watched.path.find(root, members).value.empty()) {
-    watched.matched = true;
-    --unmatched_;
-    return std::nullopt;
-  }
+  if (found == paths_.end() || root.empty()) return std::nullopt;
+  const Watched& watched = found->second;
+  if (!watched.path.find(root, members).value.empty()) return std::nullopt;
   const auto missed = [&](std::string_view name) {
     return fmt::format(
-        "the path {0} has matched nothing, so the record's field {1} would be copied as it is; "
-        "correct the path. If another field is meant, write {2}",
+        "the path {0} matches nothing in a record, so its field {1} would be copied as it is; "
+        "correct the path, or add one. If another field is meant, write {2}",
         excerpt_of(path), excerpt_of(name),
         watched.edit.may_add ? "json_insert(), which adds one"
                              : "iif(json_type(value, PATH) IS NULL, value, ...) around the edit");

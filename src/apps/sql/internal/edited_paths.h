@@ -1,6 +1,7 @@
 // The paths that a query sets, replaces, patches or removes. An edit whose path leads nowhere
-// leaves the field that it was to hide. Such a path is a mistake once a document has a field of
-// that name, or nearly that name, which no path of the query reaches. Pure.
+// leaves the field that it was to hide. That is a mistake if the document has a field of that name,
+// or nearly that name, which no path of the query reaches. Each document is judged alone, since a
+// producer may move a field at any time. Pure.
 #pragma once
 
 #include <cstddef>
@@ -37,7 +38,7 @@ class EditedPaths {
 
   void add(std::string_view path, Edit edit);
 
-  // Whether the text has a name like that of a path which has matched nothing. This is the quick
+  // Whether the text has a name like that of a path. This is the quick
   // test for each record, and the text need not be well-formed.
   [[nodiscard]] bool needs_check(std::string_view text);
   // Each returns the mistake that this document shows, if any. `members` are those of `root`.
@@ -54,7 +55,6 @@ class EditedPaths {
     std::string last_name;
     std::string last_part;  // behind the last dot, which may be within a name in quotes
     std::string all_names;
-    bool matched = false;
   };
 
   [[nodiscard]] static bool resembles(const Watched& watched, std::string_view name);
@@ -62,7 +62,6 @@ class EditedPaths {
                                const JsonMembers& members) const;
 
   std::map<std::string, Watched, std::less<>> paths_;
-  std::size_t unmatched_ = 0;
   std::unordered_set<std::size_t> unlike_;  // hashes of names
 };
 
