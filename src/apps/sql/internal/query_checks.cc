@@ -234,8 +234,8 @@ std::optional<std::string> slip_in(const Expr& expr) {
     return fmt::format("SQLite compares the 0 or 1 of {} with {}; write a < x AND x < b",
                        first.text, last.text);
   }
-  if (expr.is(kOperator, {"and", "or"}) && last.kind == kLiteral && last.word != "0" &&
-      last.word != "1") {
+  if (expr.is(kOperator, {"and", "or"}) && last.kind == kLiteral && last.text != "0" &&
+      last.text != "1") {
     return fmt::format(
         "{} stands alone as a condition; for one of several values, write x IN (a, b)", last.text);
   }

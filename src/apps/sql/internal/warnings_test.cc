@@ -143,7 +143,7 @@ TEST(Mistakes, FailTheQueryForWhatNobodyMeans) {
       {"SELECT count(*) FROM t GROUP BY 'name'", "value ->> 'name'"},
   });
   for (const char* sql : {
-           "SELECT 1 FROM t WHERE 1 AND key IS NOT NULL AND 1 OR 0",
+           "SELECT 1 FROM t WHERE 1 AND key IS NOT NULL AND 1 OR 0 OR TRUE AND false",
            "SELECT (offset < 1) < (offset < 2), offset < 1 = offset < 2, 2026 - 10 - 11 FROM t",
            "SELECT 'all', count('x'), sum('1') FROM t GROUP BY 'all' ORDER BY 'all'",
            "SELECT row_number() OVER (ORDER BY 'x') FROM t",
