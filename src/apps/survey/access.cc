@@ -193,8 +193,8 @@ rt::Task<std::expected<std::vector<std::string>, std::string>> check_new_acls(
     if (!mismatch) continue;
     if (!settings.has_plugins && mismatch->certain) co_return std::unexpected(mismatch->text());
     if (!settings.has_plugins && denies(acl) && !mismatch->plausible && !literal) {
-      co_return std::unexpected(mismatch->text() +
-                                ". If that is the name, run `moldau acl deny` with --literal");
+      co_return std::unexpected(
+          mismatch->text() + ". If that is the name, deny it on the command line with --literal");
     }
     warnings.push_back(mismatch->text());
   }
