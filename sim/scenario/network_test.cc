@@ -216,8 +216,9 @@ TEST(Network, AProduceWithoutAnswerThatFailsHangsUp) {
 
 rt::Task<base::Duration> time_until_closed(rt::Loop& loop, base::SharedBytes first) {
   Raw raw(loop);
-  co_await raw.connect();
+  // The server may accept before the client learns that it is connected.
   const base::Instant from = loop.now();
+  co_await raw.connect();
   if (first.size() > 0) co_await raw.send(std::move(first));
   EXPECT_FALSE((co_await raw.answer()).has_value());
   co_return loop.now() - from;
