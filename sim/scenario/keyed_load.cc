@@ -74,7 +74,10 @@ void KeyedLoad::write(std::uint64_t records) {
   scope_->spawn(change_settings(rng_.fork()));
 }
 
-void KeyedLoad::verify() { run_task(*world_, node_->loop(0), verify_all(), kPatience); }
+// It may read twice, and a reader that does not end is a problem to report.
+void KeyedLoad::verify() {
+  run_task(*world_, node_->loop(0), verify_all(), kPatience + 2 * kReadingLimit);
+}
 
 rt::Task<> KeyedLoad::create() {
   client::Cluster cluster(node_->loop(0), patient_client(*world_, "creator"));
