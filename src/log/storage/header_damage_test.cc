@@ -1,4 +1,5 @@
-// Damage in the two fields of a batch that no checksum covers: leader epoch and base offset.
+// Damage in the two fields of a batch that no checksum covers, leader epoch and base offset, and in
+// the timestamp, which a start reads without the checksum.
 #include <string>
 #include <vector>
 
@@ -115,6 +116,33 @@ TEST_F(HeaderDamage, ALoweredOffsetAtAnIndexEntryIsNotSkippedInSilence) {
   start();
   read(Offset(20), 10'000);
   EXPECT_EQ(log_->lost_from(), Offset(20));
+}
+
+TEST_F(HeaderDamage, ATimestampThatIsTurnedAheadDoesNotStopRetention) {
+  constexpr std::uint64_t kLargestTimestampHighByte = 35;
+  const LogOptions kept{.retention_time = base::Milliseconds64(600'000)};
+  world_.options().retention_interval = base::Milliseconds64(10'000);
+  world_.start();
+  log_ = world_.open("t", 0, kept);
+  ASSERT_TRUE(world_.append(*log_, {.timestamp = now_of(world_)}));
+  ASSERT_TRUE(world_.append(*log_, {.timestamp = now_of(world_)}));
+  ASSERT_TRUE(world_.durable(*log_));
+  ASSERT_TRUE(world_.stop());
+  turn(0, kLargestTimestampHighByte);
+  world_.start();
+  log_ = world_.open("t", 0, kept);
+  Log* const ahead = world_.open("ahead", 0, kept, 2);
+  ASSERT_TRUE(world_.append(*ahead, {.timestamp = now_of(world_) + 86'400'000}));
+  ASSERT_TRUE(world_.run(0, log_->prepare()));
+  for (Log* log : {log_, ahead}) {
+    ASSERT_TRUE(log->roll());
+    fill(world_, *log, 1);
+    log->set_high_watermark(log->end_offset());
+  }
+  world_.simulation.run_for(std::chrono::minutes(30));
+  EXPECT_EQ(log_->log_start_offset(), Offset(3));
+  EXPECT_EQ(ahead->log_start_offset(), Offset(0)) << "its producer has chosen that time";
+  EXPECT_FALSE(ahead->is_damaged());
 }
 
 }  // namespace

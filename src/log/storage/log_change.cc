@@ -91,6 +91,9 @@ rt::Task<Result<base::Offset>> Log::delete_records_to(base::Offset offset) {
 
 namespace {
 
+// A producer's clock may be so far ahead before its segment is read for damage.
+constexpr std::int64_t kAheadMsMax = 60'000;
+
 base::Timestamp newest_of(const internal::LogState& log, const internal::Segment& segment) {
   const bool last = &segment == log.segments.back().get();
   const base::Timestamp newest = last ? segment.index.max_timestamp() : segment.largest_timestamp;
@@ -165,7 +168,13 @@ rt::Task<Result<base::Offset>> Log::find_expired() {
     const bool held = upper > held_for_cut().value_or(upper);
     const bool too_old = !held && kept_ms >= 0 && now - newest_of(log, *segment) > kept_ms;
     const bool too_much = excess >= 0 && excess - size >= 0;
-    if (!too_old && !too_much && upper > log.log_start) break;
+    if (!too_old && !too_much && upper > log.log_start) {
+      // One turned bit in a timestamp would keep this segment, and all behind it, for ever.
+      if (i == 0 && kept_ms >= 0 && segment->largest_timestamp > loop.wall_now() + kAheadMsMax) {
+        CO_TRY(co_await internal::check_largest(log, segment));
+      }
+      break;
+    }
     excess -= size;
     // Followers on full disks hold the high watermark within the segment. They get the space for
     // its rest only when the committed part goes.

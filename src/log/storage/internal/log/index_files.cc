@@ -102,6 +102,26 @@ rt::Task<Result<void>> rebuild_index(LogState& log, SegmentRef segment) {
   co_return Result<void>();
 }
 
+rt::Task<Result<void>> check_largest(LogState& log, SegmentRef segment) {
+  if (segment->largest_checked || !log.is_finished(segment)) co_return Result<void>();
+  const std::uint64_t truncations = log.truncations;
+  const auto opened = co_await open_segment(log, segment);
+  if (segment->deleted) co_return Result<void>();
+  const rt::FileRef file = CO_TRY(opened);
+  SegmentIndex index(segment->base_offset);
+  IndexRebuild rebuild(index, UINT64_MAX);
+  const ScanEnd end = CO_TRY(co_await scan_segment(
+      *log.store->loop, file, {.upto = segment->written, .offset_min = segment->base_offset},
+      rebuild));
+  if (segment->deleted || truncations != log.truncations) co_return Result<void>();
+  if (!end.fault.empty()) co_return note_damage(log, segment, end.position, end.fault);
+  if (index.max_timestamp() < segment->largest_timestamp) {
+    co_return note_damage(log, segment, segment->size, "no batch has the time of its time index");
+  }
+  segment->largest_checked = true;
+  co_return Result<void>();
+}
+
 rt::Task<Result<void>> save_index(LogState& log, SegmentRef segment, rt::FileWrite last) {
   const UnsavedEntries entries =
       segment->index_loaded ? unsaved_entries(*segment) : UnsavedEntries();

@@ -94,6 +94,9 @@ void doubt_names(LogState& log);
 [[nodiscard]] rt::Task<Result<void>> load_index(LogState& log, SegmentRef segment);
 // Of a segment that nobody appends to, whatever its files say.
 [[nodiscard]] rt::Task<Result<void>> rebuild_index(LogState& log, SegmentRef segment);
+// Indexes take timestamps from headers without their checksums, and have none of their own. This
+// reads a finished segment once, and notes damage unless a whole batch has its largest timestamp.
+[[nodiscard]] rt::Task<Result<void>> check_largest(LogState& log, SegmentRef segment);
 
 // The index in memory as that of a segment that ends at `offset` and `position`; what is behind in
 // the files remains to be cut (offsets_saved, times_saved).

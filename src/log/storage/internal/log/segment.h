@@ -66,6 +66,7 @@ struct Segment {
 
   // Of a segment that is not active: its largest timestamp and where, once known.
   bool largest_known = false;
+  bool largest_checked = false;  // against the checksums: check_largest()
   base::Timestamp largest_timestamp{-1};
   base::Offset largest_timestamp_offset{-1};
 
