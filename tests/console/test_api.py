@@ -19,7 +19,7 @@ def values(records):
 
 
 def check_records(cluster, api):
-    cluster.create_topic("numbers", 3)
+    cluster.create_topic("numbers", 3, "--config", "retention.ms=-1")
     numbers = [f"n{number}" for number in range(300)]
     scene.produce(cluster, "numbers", [
         {"key": f"k{n % 7}", "value": numbers[n], "timestamp": START + n, "partition": n * n % 3}
