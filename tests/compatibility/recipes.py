@@ -30,6 +30,29 @@ Site.expect_shown = lambda site, block, printed: None
 Host.expect_refusal = lambda host, words, **more: host.launch(**more).node.expect_status(1)
 """
 
+# Appended too, with the rows of steps_to_follow().
+FOLLOWS_STEPS = """
+
+run_alone = Host.run
+
+
+def run_with_steps(host, source, status=0, **variables):
+    output = run_alone(host, source, status, **variables)
+    for before, step in {rows!r}:
+        if found := re.search(rf"moldau {{before}} (\\d+) --execute", host.site.text_of(source)):
+            run_alone(host, step.replace(" ID ", f" {{found[1]}} "))
+    return output
+
+
+Host.run = run_with_steps
+"""
+
+
+def steps_to_follow():
+    """Of each step that says what to run first after a command on a broker: both commands."""
+    return [(before, first[1]) for named, text in steps() for before in sorted(named)
+            if (first := re.match(r" First run `(moldau [^`]* ID [^`]*)`", text))]
+
 
 def blocks_in(docs):
     return [block for path in sorted(docs.glob("*/*.md"))
@@ -72,7 +95,7 @@ def main(logs, manual_logs):
     if not names:
         return 0
     with open(tree / "tests/manual/hosts.py", "a") as hosts:
-        hosts.write(NO_WORDING)
+        hosts.write(NO_WORDING + FOLLOWS_STEPS.format(rows=steps_to_follow()))
     done = subprocess.run([tree / "tests/manual/run.py", logs, *names], cwd=tree, text=True,
                           env=os.environ | {"MOLDAU": os.path.realpath(MOLDAU), "PYTHONPATH": tree},
                           stdout=subprocess.PIPE, check=False)
