@@ -202,7 +202,7 @@ std::expected<MovePlan, std::string> plan_at_least(const Placement& placement, s
       return too_few(
           part,
           fmt::format("{} needs {} replicas, and only {} of the brokers can take one; start those "
-                      "that are down",
+                      "that are down, and end a cordon if there is one",
                       part.given->id.to_string(), wanted, takers_of(draft, part, {}).size()));
     }
     draft.sort_by_rank(part);
