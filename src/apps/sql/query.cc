@@ -403,7 +403,8 @@ std::string Query::State::made_exact(std::string_view body, const Result<Tree>& 
   if (found) {
     if (sqlite3_stmt_isexplain(statement.get()) == 0) loose = std::move(found->loose);
     forms = std::move(found->forms);
-    if (found->mistake) functions.reject(internal::Blame::kQuery, *std::move(found->mistake));
+    if (auto mistake = std::move(found->mistake))
+      functions.reject(internal::Blame::kQuery, *std::move(mistake));
     return std::move(found->sql);
   }
   decoding.drop_time_marks();
@@ -579,7 +580,8 @@ Result<void> Query::State::judge(internal::Judged judged) {
   if (!context.rehearsing) comparisons.judge(functions, judged);
   if (!context.rehearsing && judged == internal::Judged::kAll) fields.reject_misspelt();
   if (!functions.mistake) return {};
-  const internal::Mistake found = *std::exchange(functions.mistake, std::nullopt);
+  const internal::Mistake found = *std::move(functions.mistake);
+  functions.mistake.reset();
   if (context.rehearsing || context.observer->tolerates(found.text)) return {};
   if (context.stream_row == nullptr) return fail(ErrorKind::kMistake, found.text);
   const bool of_record = found.blame == Blame::kRecord ||

@@ -43,7 +43,7 @@ bool is_busy(const internal::LogState& log) {
 
 // The log is prepared.
 rt::Task<Result<internal::DirtyRange>> look_at(internal::LogState& log) {
-  const base::Timestamp search_at = CO_TRY(co_await internal::search_tombstones(log));
+  const base::Timestamp search_at = CO_TRY(co_await internal::search_tombstones(&log));
   const base::Timestamp roll_at = CO_TRY(co_await internal::roll_deadline(log));
   // Somebody may have begun to work on the log during the search.
   if (is_busy(log)) co_return internal::DirtyRange{.changes_at = base::Timestamp(0)};

@@ -173,7 +173,7 @@ rt::Task<Result<base::Timestamp>> roll_deadline(LogState& log) {
     deadline = later_by(since, log.options->max_compaction_lag.count());
   }
   if (!log.tombstones.in(active->base_offset, log.end)) co_return deadline;
-  co_return std::min(deadline, CO_TRY(co_await end_of_tombstone_wait(log, active)));
+  co_return std::min(deadline, CO_TRY(co_await end_of_tombstone_wait(&log, active)));
 }
 
 rt::Task<Result<DirtyRange>> find_dirty(LogState& log) {
@@ -208,7 +208,7 @@ rt::Task<Result<DirtyRange>> find_dirty(LogState& log) {
       range.clean_bytes += segment->size;
     }
     if (dirty && tombstones && tombstones->last >= range.from) {
-      const base::Timestamp due = CO_TRY(co_await end_of_tombstone_wait(log, segment));
+      const base::Timestamp due = CO_TRY(co_await end_of_tombstone_wait(&log, segment));
       if (reached(range, due, log.store->loop->wall_now())) range.tombstone_overdue = true;
     }
     if (tombstones) note_horizons(log, *tombstones, range);

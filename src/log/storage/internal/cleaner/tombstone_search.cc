@@ -54,7 +54,8 @@ record::Result<SearchedChunk> search_chunk(const base::SharedBytes& bytes) {
 }
 
 // Searches what the segment's file has. False if the budget is used up, or the log has changed.
-rt::Task<Result<bool>> search_segment(LogState& log, SegmentRef segment) {
+rt::Task<Result<bool>> search_segment(LogState* state, SegmentRef segment) {
+  LogState& log = *state;
   StoreState& store = *log.store;
   const Segment* next = log.segment_after(segment);
   const base::Offset end =
@@ -93,9 +94,8 @@ rt::Task<Result<bool>> search_segment(LogState& log, SegmentRef segment) {
     }
     if (!searched) {
       // Damage may hide a tombstone. The run that this causes repairs the segment, or reports it.
-      std::optional<Tombstones> unknown;
-      add_to(unknown, Tombstone{.offset = segment->base_offset});
-      unknown->last = end - 1;
+      const Tombstone first{.offset = segment->base_offset};
+      const Tombstones unknown{.first = first, .earliest = first, .last = end - 1};
       log.tombstones.searched(segment->base_offset, end, unknown);
       co_return true;
     }
@@ -116,7 +116,8 @@ base::Milliseconds64 tombstone_wait(const LogState& log) {
   return std::clamp(log.options->segment_time, rewrite_pause(log), kTombstoneWaitMax);
 }
 
-rt::Task<Result<base::Timestamp>> end_of_tombstone_wait(LogState& log, SegmentRef segment) {
+rt::Task<Result<base::Timestamp>> end_of_tombstone_wait(LogState* state, SegmentRef segment) {
+  LogState& log = *state;
   base::Timestamp since = CO_TRY(co_await first_time_of(log, segment));
   const base::Timestamp now = log.store->loop->wall_now();
   // Producers choose the timestamps. One in the future would put the compaction off, and old ones
@@ -126,19 +127,20 @@ rt::Task<Result<base::Timestamp>> end_of_tombstone_wait(LogState& log, SegmentRe
   co_return later_by(since, tombstone_wait(log).count());
 }
 
-rt::Task<Result<base::Timestamp>> search_tombstones(LogState& log) {
+rt::Task<Result<base::Timestamp>> search_tombstones(LogState* state) {
+  LogState& log = *state;
   const base::Timestamp now = log.store->loop->wall_now();
   if (!log.segments.empty()) log.tombstones.forget_below(log.segments.front()->base_offset);
   while (!log.segments.empty() && log.tombstones.searched_upto() < log.written_end) {
     SegmentRef segment = log.segment_for(log.tombstones.searched_upto());
     if (segment == nullptr) segment = log.segments.front();
     if (segment->written > 0 && segment->base_offset >= log.cleaned_upto) {
-      const auto due = co_await end_of_tombstone_wait(log, segment);
+      const auto due = co_await end_of_tombstone_wait(&log, segment);
       if (segment->deleted) co_return now;
       if (!due || *due > now) co_return due;
     }
     if (log.store->search_bytes_left == 0) co_return now;
-    if (!CO_TRY(co_await search_segment(log, segment))) co_return now;
+    if (!CO_TRY(co_await search_segment(&log, segment))) co_return now;
   }
   co_return base::Timestamp(INT64_MAX);
 }

@@ -21,10 +21,10 @@ inline constexpr std::uint64_t kSearchedBytesInPassMax = std::uint64_t{128} << 2
 // How long a tombstone waits for its first run: segment.ms or rewrite_pause(), and at most a week.
 [[nodiscard]] base::Milliseconds64 tombstone_wait(const LogState& log);
 // When that wait ends for the tombstones of the segment.
-[[nodiscard]] rt::Task<Result<base::Timestamp>> end_of_tombstone_wait(LogState& log,
+[[nodiscard]] rt::Task<Result<base::Timestamp>> end_of_tombstone_wait(LogState* state,
                                                                       SegmentRef segment);
 // Continues the search of a prepared log, as far as StoreState::search_bytes_left allows. Returns
 // when time alone gives it more to read, which is in the past if it has not finished.
-[[nodiscard]] rt::Task<Result<base::Timestamp>> search_tombstones(LogState& log);
+[[nodiscard]] rt::Task<Result<base::Timestamp>> search_tombstones(LogState* state);
 
 }  // namespace moldau::storage::internal
