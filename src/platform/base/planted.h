@@ -112,6 +112,10 @@ enum class PlantedBug : std::uint8_t {
   kTombstonesNotHeld,    // compaction does not wait for the other regions
   kReplicasAnywhere,     // the controller takes replicas outside of a topic's regions
   kLinksFromAnywhere,    // a source does not look at the region of a link
+  kWriterFollowsCopy,    // a writer gives way to a copy that has not taken over
+  kStoppedMirrorPassed,  // the offsets of groups do not wait for a mirror that has stopped
+  kTrimTakenForExpiry,   // `link verify` excuses all that a copy has deleted
+  kLinkRaisesLock,       // a link gives a locked mirror the source's minimum
   // Of a region that fails over.
   kMarkersNotHeld,       // a cut is taken between the markers of one transaction
   kOffsetsAheadOfCut,    // a mirror takes the newest offsets of groups, whatever its cut has
