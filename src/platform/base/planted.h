@@ -78,7 +78,9 @@ enum class PlantedBug : std::uint8_t {
   kLockRemoved,            // a lock can be deleted like any setting
   kLockEndsWithoutNotice,  // a lock takes any end
   kLockTrustsProducers,    // a locked topic takes any timestamp
+  kHoldReturnsEarly,       // a new protection does not wait for the removals that are under way
   // Of an erasure.
+  kForksNotSearched,      // an erasure does not look into the topics that were made of its own
   kJournalTakenForWiped,  // a broker does not wait for the wipe of its journals
   // Of a cluster.
   kLaggardsIgnored,    // a leader commits without a follower that the controller still counts
