@@ -47,6 +47,7 @@ enum class PlantedBug : std::uint8_t {
   kOrderNotFenced,        // a record leaves before the end of its key's last one is stored
   kUnknownKeyPassed,      // a record whose key is not read yet holds up no other
   kBackoffForgotten,      // a leader that loads the state delivers failed records at once
+  kLocksNotInherited,     // a new leader delivers the ordered records that members still hold
   // Of transactions.
   kEveryProduceVerified,       // a batch that comes after its transaction's end opens another
   kEndTxnOfAnyEpoch,           // a delayed EndTxn ends the producer's next transaction

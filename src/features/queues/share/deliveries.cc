@@ -20,6 +20,13 @@ struct Span {
 
 constexpr base::Offset kNoEnd{std::numeric_limits<std::int64_t>::max()};
 
+// Holds the inherited locks. No request has an empty member id, and no session has this id.
+const std::shared_ptr<const Holder>& earlier_holder() {
+  static const auto kHolder =
+      std::make_shared<const Holder>(Holder{{}, std::numeric_limits<std::uint64_t>::max()});
+  return kHolder;
+}
+
 bool is_complete(State state) { return state == State::kAcknowledged || state == State::kArchived; }
 bool is_settled(State state) { return is_complete(state) || state == State::kArchiving; }
 
@@ -172,9 +179,26 @@ Deliveries::Deliveries(const Stored& stored, const Rules& rules, base::Instant n
   tidy();
 }
 
+void Deliveries::inherit_locks(const Stored& stored, base::Instant now) {
+  if (!rules_.ordered || base::planted(base::PlantedBug::kLocksNotInherited)) return;
+  std::vector<StoredRange> held = disjoint_ranges(stored);
+  std::erase_if(held, [](const StoredRange& range) { return range.state != State::kAcquired; });
+  if (held.empty()) return;
+  if (end() < held.back().offsets.end) ranges_.push_back({end(), held.back().offsets.end});
+  change_ranges<StoredRange>(held, [&](Range& range, const StoredRange&) {
+    ++range.count;
+    range.state = State::kAcquired;
+    range.holder = earlier_holder();
+    range.deadline = now + rules_.lock_duration;
+  });
+}
+
 void Deliveries::set_rules(const Rules& rules) {
   if (rules == rules_) return;
   for (Range& range : ranges_) {
+    if (range.state == State::kAcquired && rules.ordered && !rules_.ordered) {
+      range.version = ++version_;
+    }
     if (!range.backs_off()) continue;
     range.deadline =
         range.deadline + (rules.backoff_after(range.count) - rules_.backoff_after(range.count));
@@ -251,6 +275,7 @@ Acquisition Deliveries::acquire(const Stretch& stretch, const AcquireTerms& term
     range.count = static_cast<std::int16_t>(std::min(range.count, kCountMax) + 1);
     range.state = State::kAcquired;
     range.holder = terms.holder;
+    if (rules_.ordered) range.version = ++version_;
   });
   return std::move(picker.acquisition);
 }
@@ -361,7 +386,7 @@ std::expected<void, Refusal> Deliveries::check(std::string_view member,
       if (range->state != State::kAcquired || range->is_reserved()) {
         return in_wrong_state("A record is not acquired. Its lock may have expired.");
       }
-      if (range->holder->member != member) {
+      if (range->holder->member != member && range->holder != earlier_holder()) {
         return in_wrong_state("Another member has acquired a record. Its lock may have expired.");
       }
     }
@@ -420,7 +445,8 @@ void Deliveries::unlock(Range& range, base::Instant now) {
   }
   tally_.at_limit += range.size();
   range.rejected = false;
-  settle(range, rules_.dead_letters ? State::kArchiving : State::kArchived);
+  const bool has_letter = rules_.dead_letters || rules_.letters_at_limit;
+  settle(range, has_letter ? State::kArchiving : State::kArchived);
 }
 
 void Deliveries::release(std::uint64_t session, base::Instant now) {
@@ -435,7 +461,8 @@ bool Deliveries::expire(base::Instant now) {
   if (now < wake_at_) return false;
   for (Range& range : ranges_) {
     if (range.deadline > now) continue;
-    if (range.backs_off()) {
+    if (range.holder == earlier_holder()) range.give_back();
+    if (range.state == State::kAvailable) {
       range.deadline = base::kNever;
       continue;
     }
@@ -454,9 +481,11 @@ void Deliveries::pass_log_start(base::Offset log_start) {
   change_ranges<Span>(gone, [this](Range& range, const Span&) {
     range.awaited = false;
     // A dead letter is still due, if only to say that its record has failed.
-    if (range.state == State::kAvailable || range.state == State::kAcquired) {
-      settle(range, State::kArchived);
-    }
+    if (is_settled(range.state)) return;
+    if (tally_.deleted == 0) tally_.deleted_among.first = range.first;
+    tally_.deleted += range.size();
+    tally_.deleted_among.end = range.end;
+    settle(range, State::kArchived);
   });
 }
 
@@ -508,9 +537,9 @@ Stored Deliveries::unstored() const {
       continue;
     }
     StoredRange changed{{range.first, range.end}, range.state, range.count};
-    // It was released, and has been acquired again since.
+    // Without an order it is here because it was released, and has been acquired again since.
     if (range.state == State::kAcquired) {
-      changed.state = State::kAvailable;
+      if (!rules_.ordered) changed.state = State::kAvailable;
       --changed.count;
     }
     if (!changed.is_end_mark()) stored.ranges.push_back(changed);

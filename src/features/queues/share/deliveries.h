@@ -97,6 +97,8 @@ struct DeadLetters {
 struct Tally {
   std::int64_t expired = 0;
   std::int64_t at_limit = 0;
+  std::int64_t deleted = 0;  // unfinished when the log's start passed them
+  Offsets deleted_among{};
 };
 
 class Deliveries {
@@ -104,6 +106,10 @@ class Deliveries {
   // The batches may have gaps, overlap and reach below the start offset. No back-off is stored, so
   // each begins again at `now`.
   Deliveries(const Stored& stored, const Rules& rules, base::Instant now);
+  // Right after the load. Under an order, the records that members held at an earlier leader stay
+  // locked for one lock duration. The state names no holder, so any member may acknowledge them.
+  // If none does, the delivery does not count: its response may never have been sent.
+  void inherit_locks(const Stored& stored, base::Instant now);
   // A back-off that runs gets its new length.
   void set_rules(const Rules& rules);
 

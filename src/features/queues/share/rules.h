@@ -14,11 +14,12 @@ struct Rules {
   std::int32_t delivery_count_limit = 0;
   std::int64_t locks_max = 0;
   bool renews = true;
-  bool dead_letters = false;
+  bool dead_letters = false;        // for rejected records, and at the delivery limit
   base::Milliseconds64 backoff{0};  // at most an hour, as is the next
   base::Milliseconds64 backoff_max{0};
   bool ordered = false;  // by key
   std::optional<base::Milliseconds64> delay{};
+  bool letters_at_limit = false;  // also without `dead_letters`
 
   // Keys or timestamps decide which records may be acquired.
   [[nodiscard]] bool is_scheduled() const { return ordered || delay; }

@@ -14,7 +14,9 @@ namespace moldau::share {
 // Kafka's numbers (frozen).
 enum class State : std::int8_t {
   kAvailable = 0,
-  kAcquired = 1,  // never stored
+  // Stored only under an order, with the count from before the delivery, so that whatever ends the
+  // lock outranks it. A leader that inherits no locks reads it as available.
+  kAcquired = 1,
   kAcknowledged = 2,
   kArchiving = 3,  // until its dead letter is written
   kArchived = 4,
