@@ -69,6 +69,11 @@ enum class PlantedBug : std::uint8_t {
   kCopyChangesStore,    // a cluster on a copy of the disks writes and deletes as its original does
   kLaterProducersKept,  // a log knows epochs of producers that its coordinators will give out again
   kErasedKeyStays,      // the store is not written anew once the topic is compacted no more
+  // Of the commands of `moldau tier`.
+  kOlderDisksTakeOver,    // a copy becomes the owner of a store that is ahead of it
+  kRestoredOffsetsAhead,  // a restore takes the newest offsets of groups, whatever the store lacks
+  kSyncIgnoresLag,        // a sync succeeds although a partition is not uploaded
+  kRestoreDropsLock,      // the only copy of a locked topic comes back without its lock
   // Of protected topics.
   kHeldRecordsExpire,      // retention.ms counts in spite of a hold or a minimum
   kProtectedTopicDeleted,  // DeleteTopics is not refused
