@@ -193,7 +193,8 @@ rt::Task<> CoordinatorRuntime::lead() {
 // In the task of the term, so that the log's start never moves under the next load.
 rt::Task<> CoordinatorRuntime::prune(base::Offset to) {
   if (to <= partition_->log()->log_start_offset()) co_return;
-  const auto pruned = co_await partition_->log()->delete_records_to(to);
+  const auto pruned =
+      co_await partition_->log()->delete_records_to(to, storage::Remover::kOwnTopic);
   if (pruned || !leads()) co_return;
   kind_->notes.write(base::LogLevel::kWarn, "{}-{} keeps records that are not needed: {}",
                      {partition_->topic(), partition_->id().partition, pruned.error().message});

@@ -87,7 +87,7 @@ struct MetadataPublisher::ShardWork {
   struct Update {
     metadata::Shared<metadata::Topic> topic;
     base::PartitionIndex partition;
-    std::shared_ptr<const config::TopicConfig> config;
+    std::shared_ptr<const config::ProtectedConfig> config;
   };
   std::vector<Update> updates;
   bool at_start = false;  // the updates are of the first image
@@ -146,7 +146,8 @@ MetadataPublisher::MetadataPublisher(rt::Loop& loop, std::vector<LoopListeners> 
       options_(std::move(options)),
       image_(std::make_shared<const metadata::Image>()),
       layers_(*options_.layers),
-      defaults_(std::make_shared<const config::TopicConfig>(config::resolve_topic(layers_, {}))),
+      defaults_(std::make_shared<const config::ProtectedConfig>(
+          config::protect(config::resolve_topic(layers_, {})))),
       changed_(loop),
       step_done_(loop),
       scope_(loop) {}
@@ -188,7 +189,7 @@ void MetadataPublisher::read_up_to(base::Offset end) {
     at->second->set();
 }
 
-std::shared_ptr<const config::TopicConfig> MetadataPublisher::topic_config(
+std::shared_ptr<const config::ProtectedConfig> MetadataPublisher::topic_config(
     const metadata::Topic& topic) {
   if (const auto found = overrides_.find(topic.id); found != overrides_.end()) {
     return found->second;
@@ -213,7 +214,8 @@ std::shared_ptr<const config::TopicConfig> MetadataPublisher::topic_config(
              "`moldau config set topic`, since Kafka would apply it",
              topic.name);
   }
-  auto config = std::make_shared<const config::TopicConfig>(config::protect(std::move(resolved)));
+  auto config =
+      std::make_shared<const config::ProtectedConfig>(config::protect(std::move(resolved)));
   overrides_.emplace(topic.id, config);
   if (values.contains(config->unreadable_key)) {
     LOG_ERROR(
@@ -352,7 +354,8 @@ void MetadataPublisher::follow_broker_configs(const metadata::Image& image) {
   const std::string self = std::to_string(options_.node_id.value());
   layers_.set_dynamic(image.configs(metadata::ResourceType::kBroker, self),
                       image.configs(metadata::ResourceType::kBroker, ""));
-  defaults_ = std::make_shared<const config::TopicConfig>(config::resolve_topic(layers_, {}));
+  defaults_ = std::make_shared<const config::ProtectedConfig>(
+      config::protect(config::resolve_topic(layers_, {})));
   overrides_.clear();
   options_.broker_configs(layers_);
   if (live_) warn_of_broker_configs(image);

@@ -83,7 +83,7 @@ class MetadataPublisher final : public RaftListener, public SnapshotSource {
     return base::Offset(image_offset_.load(std::memory_order_acquire));
   }
   // A topic's settings as of the current image. Loop 0.
-  [[nodiscard]] std::shared_ptr<const config::TopicConfig> topic_config(
+  [[nodiscard]] std::shared_ptr<const config::ProtectedConfig> topic_config(
       const metadata::Topic& topic);
   // The file's settings and the stored ones. Loop 0.
   [[nodiscard]] const config::Layers& layers() const { return layers_; }
@@ -140,8 +140,8 @@ class MetadataPublisher final : public RaftListener, public SnapshotSource {
   std::atomic<std::int64_t> image_offset_{-1};
   config::Layers layers_;  // the file, and over it what the newest image says of this broker
   std::set<std::string> warned_of_;  // keys
-  std::map<base::TopicId, std::shared_ptr<const config::TopicConfig>> overrides_;
-  std::shared_ptr<const config::TopicConfig> defaults_;
+  std::map<base::TopicId, std::shared_ptr<const config::ProtectedConfig>> overrides_;
+  std::shared_ptr<const config::ProtectedConfig> defaults_;
   DeletedTopics deleted_topics_;
   bool live_ = false;
   bool leads_quorum_ = false;

@@ -54,6 +54,9 @@ void LogClaims::note_missed_deletion(base::Offset deleted_below) {
 base::Offset LogClaims::deletion_due() const {
   const base::Offset start = std::min(deleted_on_follower_, core().high_watermark());
   if (start <= core().log_start()) return start;
+  if (!storage::may_remove({.who = storage::Remover::kMissedTrim}, log()->removal_facts())) {
+    return core().log_start();
+  }
   const std::vector<base::BrokerId> followers = core().followers();
   const auto agreeing =
       std::ranges::count_if(followers, [&](base::BrokerId id) { return core().starts_later(id); });
@@ -79,7 +82,7 @@ rt::Task<bool> LogClaims::repeat_deletion(base::Offset start) {
            "a follower shows that the records of {topic}-{partition} below offset {offset} were "
            "deleted; this leader deletes them too",
            partition().topic(), partition().id().partition, start);
-  co_return (co_await log()->delete_records_to(start)).has_value();
+  co_return (co_await log()->delete_records_to(start, storage::Remover::kMissedTrim)).has_value();
 }
 
 void LogClaims::resolve_if_due() {

@@ -100,7 +100,7 @@ void FetchWatch::leave() {
 }
 
 Partition::Partition(ReplicaManager& replicas, base::TopicIdPartition id, base::TopicName topic,
-                     std::shared_ptr<const config::TopicConfig> config)
+                     std::shared_ptr<const config::ProtectedConfig> config)
     : replicas_(&replicas),
       id_(id),
       topic_(std::move(topic)),
@@ -220,7 +220,7 @@ void Partition::set_registration(const metadata::Partition& registration) {
   if (!is_leader() && !follower_.in_isr()) wake_watches();
 }
 
-void Partition::set_config(std::shared_ptr<const config::TopicConfig> config) {
+void Partition::set_config(std::shared_ptr<const config::ProtectedConfig> config) {
   config_ = std::move(config);
   for (const auto& feature : replicas_->features()) feature->configure(*this);
   if (log_ != nullptr) {

@@ -166,7 +166,7 @@ class ReplicaManager;
 class Partition final : public storage::LogListener, private RemoteLog::Owner {
  public:
   Partition(ReplicaManager& replicas, base::TopicIdPartition id, base::TopicName topic,
-            std::shared_ptr<const config::TopicConfig> config);
+            std::shared_ptr<const config::ProtectedConfig> config);
   ~Partition() override;
 
   [[nodiscard]] const base::TopicIdPartition& id() const { return id_; }
@@ -197,7 +197,7 @@ class Partition final : public storage::LogListener, private RemoteLog::Owner {
   [[nodiscard]] bool live() const { return state_.live(); }
   // What the metadata says of it; before opened() without effect (the host says it again).
   void set_registration(const metadata::Partition& registration);
-  void set_config(std::shared_ptr<const config::TopicConfig> config);
+  void set_config(std::shared_ptr<const config::ProtectedConfig> config);
   // Answers everything that waits with `error`, wakes all readers; the partition is then about to
   // go.
   void stop(wire::ErrorCode error);
@@ -386,7 +386,7 @@ class Partition final : public storage::LogListener, private RemoteLog::Owner {
   ReplicaManager* replicas_;
   base::TopicIdPartition id_;
   base::TopicName topic_;
-  std::shared_ptr<const config::TopicConfig> config_;
+  std::shared_ptr<const config::ProtectedConfig> config_;
   AppendPolicy* policy_;
   std::unique_ptr<RecordRules> rules_;  // null for most topics
   storage::Log* log_ = nullptr;

@@ -88,7 +88,7 @@ void PartitionHost::for_each(const std::function<void(Partition&)>& visit) const
 }
 
 void PartitionHost::update(const metadata::Topic& topic, base::PartitionIndex index,
-                           std::shared_ptr<const config::TopicConfig> config, bool at_start) {
+                           std::shared_ptr<const config::ProtectedConfig> config, bool at_start) {
   const base::TopicIdPartition id{.topic_id = topic.id, .partition = index};
   const metadata::Partition* registration = topic.partitions.find(index);
   ASSERT(registration != nullptr);
@@ -142,7 +142,7 @@ void PartitionHost::rests_no_more(const base::TopicId& topic) {
 
 void PartitionHost::begin(std::unique_ptr<Partition>& slot, const metadata::Topic& topic,
                           base::PartitionIndex index,
-                          std::shared_ptr<const config::TopicConfig> config, bool is_new) {
+                          std::shared_ptr<const config::ProtectedConfig> config, bool is_new) {
   const base::TopicIdPartition id{.topic_id = topic.id, .partition = index};
   slot = std::make_unique<Partition>(*replicas_, id, topic.name, std::move(config));
   if (const auto found = coordinators_.find(topic.name.view()); found != coordinators_.end()) {

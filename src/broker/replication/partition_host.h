@@ -82,7 +82,7 @@ class PartitionHost {
   // A partition that this broker shall hold, new or changed. `at_start`: it may have held it
   // before its start.
   void update(const metadata::Topic& topic, base::PartitionIndex partition,
-              std::shared_ptr<const config::TopicConfig> config, bool at_start);
+              std::shared_ptr<const config::ProtectedConfig> config, bool at_start);
   // A partition that this broker shall hold no more: its log is deleted.
   void remove(const base::TopicIdPartition& id);
   // Returns when the logs of all partitions that were removed until now have left their
@@ -95,7 +95,7 @@ class PartitionHost {
   // Gives the partition its role, and tells the controller where its log lies.
   void follow(Partition& partition, const metadata::Partition& registration);
   // By topic; the others keep what they have.
-  using Configs = std::map<base::TopicId, std::shared_ptr<const config::TopicConfig>>;
+  using Configs = std::map<base::TopicId, std::shared_ptr<const config::ProtectedConfig>>;
   void set_configs(const Configs& configs);
 
   // Partitions whose log is being opened or removed.
@@ -109,7 +109,7 @@ class PartitionHost {
  private:
   using Map = boost::unordered_flat_map<base::TopicIdPartition, std::unique_ptr<Partition>>;
   struct RestingTopic {
-    std::shared_ptr<const config::TopicConfig> config;
+    std::shared_ptr<const config::ProtectedConfig> config;
     std::size_t partitions = 0;
   };
 
@@ -120,7 +120,7 @@ class PartitionHost {
   void wake(const base::TopicIdPartition& id, std::unique_ptr<Partition>& slot);
   void rests_no_more(const base::TopicId& topic);
   void begin(std::unique_ptr<Partition>& slot, const metadata::Topic& topic,
-             base::PartitionIndex index, std::shared_ptr<const config::TopicConfig> config,
+             base::PartitionIndex index, std::shared_ptr<const config::ProtectedConfig> config,
              bool is_new);
   // `removals`: how many had begun when the partition came.
   rt::Task<> open(Partition* partition, bool is_new, std::uint64_t removals);

@@ -42,7 +42,7 @@ class RemoteLog : public PartitionObserver {
       replica::PartitionState state;
       bool sole = false;             // The partition has no other replica.
       bool leads_with_loss = false;  // See ReplicaRepair::leads_with_loss().
-      std::shared_ptr<const config::TopicConfig> config;
+      std::shared_ptr<const config::ProtectedConfig> config;
     };
     [[nodiscard]] virtual Facts facts() const = 0;
     // Wakes the reads that wait for a download.

@@ -456,7 +456,7 @@ rt::Task<> ReplicaFetcher::follow_log_start(Ticket ticket) {
     // The rest follows with the response that raises the high watermark.
     const base::Offset start = std::min(followed->leader_start, log.high_watermark());
     const bool moves = start > log.log_start_offset();
-    const bool moved = moves && co_await log.delete_records_to(start);
+    const bool moved = moves && co_await log.delete_records_to(start, storage::Remover::kFollower);
     followed = find(ticket);
     if (!moved) break;
   }

@@ -90,7 +90,7 @@ storage::LogStore& ReplicaManager::log_store() const {
   return node_->storage().store(loop_->index());
 }
 
-storage::LogOptions ReplicaManager::log_options(const config::TopicConfig& config) const {
+storage::LogOptions ReplicaManager::log_options(const config::ProtectedConfig& config) const {
   const auto& log = node_->config().log;
   return storage::log_options(
       config, log.sync == config::LogSync::kOs ? storage::LogSync::kOs : storage::LogSync::kAck);

@@ -105,7 +105,7 @@ class ReplicaManager {
 
   // Returns the loop's logs. Storage must be open.
   [[nodiscard]] storage::LogStore& log_store() const;
-  [[nodiscard]] storage::LogOptions log_options(const config::TopicConfig& config) const;
+  [[nodiscard]] storage::LogOptions log_options(const config::ProtectedConfig& config) const;
   // Opens or creates a replica's log. `is_new` says that the replica came to this broker since its
   // start.
   rt::Task<storage::Result<storage::Log*>> open_log(base::TopicName topic,

@@ -387,7 +387,7 @@ rt::Task<MetadataLog::Done> MetadataLog::run(raft::LogSequence sequence,
 rt::Task<MetadataLog::Done> MetadataLog::run(raft::LogSequence, raft::log_op::StartAt what) {
   // A snapshot holds committed records only, whatever this replica has heard since it started.
   log_->set_high_watermark(std::max(log_->high_watermark(), what.id.offset));
-  CO_TRY(sentence(co_await log_->delete_records_to(what.id.offset)));
+  CO_TRY(sentence(co_await log_->delete_records_to(what.id.offset, storage::Remover::kOwnTopic)));
   co_return std::nullopt;
 }
 

@@ -14,6 +14,10 @@ std::string_view to_string(ErrorCode code) {
       return "CORRUPT_MESSAGE";
     case ErrorCode::kUnknownTopicOrPartition:
       return "UNKNOWN_TOPIC_OR_PARTITION";
+    case ErrorCode::kNotLeaderOrFollower:
+      return "NOT_LEADER_OR_FOLLOWER";
+    case ErrorCode::kPolicyViolation:
+      return "POLICY_VIOLATION";
     case ErrorCode::kRecordListTooLarge:
       return "RECORD_LIST_TOO_LARGE";
     case ErrorCode::kInvalidRequest:

@@ -21,12 +21,14 @@ enum class ErrorCode : std::int16_t {
   kOffsetOutOfRange = 1,
   kCorruptMessage = 2,
   kUnknownTopicOrPartition = 3,
+  kNotLeaderOrFollower = 6,
   kRecordListTooLarge = 18,  // does not fit into one segment
   // No memory for a new producer, or for more unwritten bytes. All clients send the batch again
   // after this code. librdkafka does not after THROTTLING_QUOTA_EXCEEDED.
   kNotEnoughReplicas = 19,
   kInvalidRequest = 42,
   kUnsupportedForMessageFormat = 43,
+  kPolicyViolation = 44,
   kOutOfOrderSequenceNumber = 45,
   kDuplicateSequenceNumber = 46,
   kInvalidProducerEpoch = 47,

@@ -39,6 +39,7 @@
 #include "storage/fork.h"
 #include "storage/holes.h"
 #include "storage/log_options.h"
+#include "storage/removal.h"
 
 namespace moldau::storage {
 
@@ -294,7 +295,9 @@ class Log {
   [[nodiscard]] rt::Task<Result<void>> set_aside_below(base::Offset offset);
   // Moves the log start up (DeleteRecords, snapshots of the metadata log) and deletes whole
   // segments below. Above the high watermark: kOffsetOutOfRange. Returns the new log start.
-  [[nodiscard]] rt::Task<Result<base::Offset>> delete_records_to(base::Offset offset);
+  // A bar gives kPolicyViolation or kNotLeaderOrFollower. No remover meets more bars than a trim.
+  [[nodiscard]] rt::Task<Result<base::Offset>> delete_records_to(base::Offset offset,
+                                                                 Remover who = Remover::kTrim);
   // Deletes segments that retention no longer wants, also those of a log that is not prepared, and
   // forgets idle producers. Returns how many segments. A log that follows deletes none.
   [[nodiscard]] rt::Task<Result<std::size_t>> apply_retention();
@@ -302,6 +305,12 @@ class Log {
   [[nodiscard]] Result<void> roll();
   // Makes everything appended so far durable in its own files and moves the recovery point there.
   [[nodiscard]] rt::Task<Result<void>> flush();
+
+  // --- The gate of removal.h; these need no prepare() --------------------------------------------
+  [[nodiscard]] RemovalFacts removal_facts() const;
+  [[nodiscard]] Result<RemovalPass> begin_removal(const Removal& removal);
+  // Whether a removal is under way that began before the present protection, which bars it.
+  [[nodiscard]] bool removes_protected() const;
 
   // --- Damage of a replica ---------------------------------------------------------------------
   // From this offset on the log lacks records that it had, and must not be taken for in sync: by
@@ -373,6 +382,7 @@ class Log {
   [[nodiscard]] rt::Task<Result<internal::DirtyRange>> find_dirty();
 
   std::unique_ptr<internal::LogState> state_;
+  RemovalGate removals_;
 };
 
 }  // namespace moldau::storage

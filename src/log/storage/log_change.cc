@@ -67,7 +67,32 @@ rt::Task<Result<void>> Log::distrust_last_epoch() {
   co_return log.outage().checked(co_await log.holes.remember_loss(last->base_offset));
 }
 
-rt::Task<Result<base::Offset>> Log::delete_records_to(base::Offset offset) {
+RemovalFacts Log::removal_facts() const {
+  const LogOptions& options = *state_->options;
+  const bool has_age = !base::planted(base::PlantedBug::kHeldRecordsExpire);
+  return {.is_protected =
+              options.is_protected && !base::planted(base::PlantedBug::kProtectedTopicTrimmed),
+          .protected_age = has_age ? options.protected_age : base::Milliseconds64(0),
+          .awaits_settings = state_->awaits_settings()};
+}
+
+Result<RemovalPass> Log::begin_removal(const Removal& removal) {
+  auto pass = removals_.enter(removal, removal_facts());
+  if (pass) return std::move(*pass);
+  if (pass.error() == Bar::kProtected) {
+    return error(ErrorCode::kPolicyViolation,
+                 "a hold or a minimum protects the records of " + state_->path);
+  }
+  return error(ErrorCode::kNotLeaderOrFollower,
+               "the broker has no session, and may have missed a hold of " + state_->path);
+}
+
+bool Log::removes_protected() const {
+  return !base::planted(base::PlantedBug::kHoldReturnsEarly) &&
+         removals_.has_passed_protected(removal_facts());
+}
+
+rt::Task<Result<base::Offset>> Log::delete_records_to(base::Offset offset, Remover who) {
   CO_TRY(co_await prepare());
   for (;;) {
     internal::LogState& log = *state_;
@@ -78,11 +103,7 @@ rt::Task<Result<base::Offset>> Log::delete_records_to(base::Offset offset) {
                                                         " is above the high watermark " +
                                                         std::to_string(log.high_watermark.value()));
     }
-    const auto noted = co_await internal::raise_remote_start(&log, offset);
-    if (log.left()) continue;
-    CO_TRY(noted);
-    const auto moved =
-        co_await internal::move_log_start(log, offset, internal::StartMover::kRequest);
+    const auto moved = co_await internal::remove_below(&log, offset, {.who = who});
     if (log.left()) continue;
     CO_TRY(moved);
     co_return internal::first_offset(log);
@@ -220,15 +241,17 @@ rt::Task<Result<std::size_t>> Log::apply_retention() {
   const base::Offset expired = CO_TRY(co_await find_expired());
   if (log.closing() || log.changing_past() || log.failed()) co_return std::size_t{0};
   if (internal::is_offloaded(log) || copies_log_start(log)) co_return std::size_t{0};
-  if (expired <= log.log_start || log.awaits_settings()) {
+  const Removal removal{.who = Remover::kRetention, .spared_age = log.options->protected_age};
+  if (expired <= log.log_start || !may_remove(removal, removal_facts())) {
     if (loaded_here) let_go();
     co_return std::size_t{0};
   }
-  const base::Offset start = std::min(expired, log.durable_end);
-  CO_TRY(co_await internal::raise_remote_start(&log, start));
   const auto removed =
-      co_await internal::move_log_start(log, start, internal::StartMover::kRetention);
-  if (log.left()) co_return std::size_t{0};  // Another time, where it lies now.
+      co_await internal::remove_below(&log, std::min(expired, log.durable_end), removal);
+  // Another time: where it lies now, or by the new settings.
+  if (log.left() || (!removed && !log.failed() && !may_remove(removal, removal_facts()))) {
+    co_return std::size_t{0};
+  }
   co_return removed;
 }
 

@@ -13,7 +13,7 @@ std::int64_t RetentionPause::extend(base::Milliseconds64 retention, base::Timest
   return ms + std::min<std::int64_t>(end - from, INT64_MAX - ms);
 }
 
-LogOptions log_options(const config::TopicConfig& topic, LogSync sync) {
+LogOptions log_options(const config::ProtectedConfig& topic, LogSync sync) {
   const bool suspended = !topic.unreadable_key.empty();
   return {.segment_bytes = topic.segment_bytes,
           .segment_time = topic.segment_time_max(),
@@ -23,6 +23,7 @@ LogOptions log_options(const config::TopicConfig& topic, LogSync sync) {
           .cleanup_delete = topic.cleanup_delete && !suspended,
           .cleanup_compact = topic.cleanup_compact || suspended,
           .compaction_suspended = suspended,
+          .is_protected = topic.protection.is_protected(),
           .protected_age = topic.protection.protected_age(),
           .min_dirty_ratio = topic.min_cleanable_dirty_ratio,
           .min_compaction_lag = topic.min_compaction_lag,

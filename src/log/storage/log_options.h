@@ -46,6 +46,7 @@ struct LogOptions {
   bool cleanup_delete = true;
   bool cleanup_compact = false;
   bool compaction_suspended = false;  // the log may have a compacted one's gaps, and gets no more
+  bool is_protected = false;          // by a hold, or by any minimum
   // Compaction touches no segment with a younger record, not even one that it has been through.
   base::Milliseconds64 protected_age{0};
   double min_dirty_ratio = 0.5;
@@ -83,6 +84,6 @@ struct LogOptions {
   friend bool operator==(const LogOptions&, const LogOptions&) = default;
 };
 
-[[nodiscard]] LogOptions log_options(const config::TopicConfig& topic, LogSync sync);
+[[nodiscard]] LogOptions log_options(const config::ProtectedConfig& topic, LogSync sync);
 
 }  // namespace moldau::storage

@@ -49,7 +49,6 @@ bool TierAccess::relies_on_store() const { return log_->state_->tier->note.relie
 TierBasis TierAccess::basis(const Log& log) { return log.state_->tier->basis; }
 bool TierAccess::is_saved() const { return log_->state_->tier->saved; }
 bool TierAccess::is_loaded() const { return log_->state_->prepared; }
-bool TierAccess::awaits_settings() const { return log_->state_->awaits_settings(); }
 
 rt::Task<Result<void>> TierAccess::save(Standing standing) const {
   co_return co_await internal::change_tier_note(log_->state_.get(), {.standing = standing});
@@ -140,13 +139,13 @@ rt::Task<Result<void>> TierAccess::offload(base::Offset offset, TierBasis basis)
   if (past != log.past_changes || log.changing_past() || log.closing() || !log.options->tiered) {
     co_return Result<void>();
   }
-  CO_TRY(co_await internal::move_log_start(log, offset, internal::StartMover::kRetention));
+  CO_TRY(co_await internal::move_log_start(log, offset, {.who = Remover::kOffload}));
   co_return Result<void>();
 }
 
 rt::Task<Result<void>> TierAccess::raise_start(base::Offset offset) const {
   if (offset > log_->local_log_start_offset()) {
-    CO_TRY(co_await log_->delete_records_to(offset));
+    CO_TRY(co_await log_->delete_records_to(offset, Remover::kFollower));
     co_return Result<void>();
   }
   co_return co_await internal::raise_remote_start(log_->state_.get(), offset);

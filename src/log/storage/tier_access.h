@@ -70,8 +70,6 @@ class TierAccess {
   [[nodiscard]] rt::Task<Result<void>> load() const;
   void release() const;
   [[nodiscard]] bool is_loaded() const;
-  // The log's settings may be outdated, so no record may expire by them.
-  [[nodiscard]] bool awaits_settings() const;
 
   // read() and aborted() cover only offsets that the local log has.
   [[nodiscard]] rt::Task<Result<ReadResult>> read(ReadRequest request) const;
@@ -91,7 +89,7 @@ class TierAccess {
   // Raises the local log start offset. The caller must know that the store has this log's batches
   // below `offset`.
   [[nodiscard]] rt::Task<Result<void>> offload(base::Offset offset, TierBasis basis) const;
-  // Raises the true log start offset, as Log::delete_records_to() does.
+  // Raises the true log start offset, up to which a manifest has given its records up already.
   [[nodiscard]] rt::Task<Result<void>> raise_start(base::Offset offset) const;
   // Drops all local records, and continues the log at seed.offset. The standing is kBehind
   // afterwards.

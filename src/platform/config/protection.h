@@ -26,6 +26,10 @@ static_assert(kHoldsKey.starts_with(kProtectionKeyPrefix) &&
               kMinRetentionKey.starts_with(kProtectionKeyPrefix) &&
               kRetentionLockKey.starts_with(kProtectionKeyPrefix));
 
+// No setting. If DescribeConfigs names it among a topic's keys, a broker answers REQUEST_TIMED_OUT
+// for the topic while one of its leaders may still remove records that the protection bars.
+inline constexpr std::string_view kProtectionInForceKey = "moldau.retention.in.force";
+
 [[nodiscard]] constexpr bool is_protection_key(std::string_view key) {
   return key == kHoldsKey || key == kMinRetentionKey || key == kRetentionLockKey;
 }

@@ -187,10 +187,11 @@ constexpr auto kProtectionRules = std::to_array<ProtectionRule>(
 std::span<const ProtectionClamp> protection_clamps() { return kProtectionClamps; }
 std::span<const ProtectionRule> protection_rules() { return kProtectionRules; }
 
-TopicConfig protect(TopicConfig topic, std::span<const ProtectionClamp> clamps) {
-  if (topic.protection.protected_age().count() == 0) return topic;
-  for (const ProtectionClamp clamp : clamps) clamp(topic);
-  return topic;
+ProtectedConfig protect(TopicConfig topic, std::span<const ProtectionClamp> clamps) {
+  if (topic.protection.protected_age().count() > 0) {
+    for (const ProtectionClamp clamp : clamps) clamp(topic);
+  }
+  return ProtectedConfig(std::move(topic));
 }
 
 std::optional<std::string> check_protection(const ProtectedRequest& request,

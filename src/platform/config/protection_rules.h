@@ -26,13 +26,12 @@ inline constexpr base::Milliseconds64 kLockedBackdatingMax{86'400'000};
 inline constexpr std::string_view kTimestampTypeKey = "message.timestamp.type";
 inline constexpr std::string_view kBackdatingKey = "message.timestamp.before.max.ms";
 
-using ProtectionClamp = void (*)(TopicConfig& topic);
 [[nodiscard]] std::span<const ProtectionClamp> protection_clamps();
 
 // Returns the settings that a broker applies: under them neither retention, nor compaction, nor the
 // tier removes a protected record. resolve_topic() leaves this out, since backups store its result.
-[[nodiscard]] TopicConfig protect(TopicConfig topic,
-                                  std::span<const ProtectionClamp> clamps = protection_clamps());
+[[nodiscard]] ProtectedConfig protect(
+    TopicConfig topic, std::span<const ProtectionClamp> clamps = protection_clamps());
 
 // What somebody asks for. The settings are those that are set on the topic itself.
 struct ProtectedRequest {

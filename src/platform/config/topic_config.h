@@ -5,8 +5,10 @@
 
 #include <cstdint>
 #include <expected>
+#include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/time.h"
@@ -95,6 +97,15 @@ struct TopicConfig {
   [[nodiscard]] base::Milliseconds64 segment_time_max() const;
 
   friend bool operator==(const TopicConfig&, const TopicConfig&) = default;
+};
+
+using ProtectionClamp = void (*)(TopicConfig& topic);
+
+// The settings by which records may be removed. Only protect() makes them, so no log and no tier
+// can get a retention that a hold or a minimum has not bounded.
+class ProtectedConfig : public TopicConfig {
+  explicit ProtectedConfig(TopicConfig topic) : TopicConfig(std::move(topic)) {}
+  friend ProtectedConfig protect(TopicConfig topic, std::span<const ProtectionClamp> clamps);
 };
 
 // Resolves a topic's settings. A stored value that does not parse is named in `unreadable_key`.

@@ -8,11 +8,13 @@
 #include "apis/admin/described_configs.h"
 #include "apis/admin/log_level.h"
 #include "apis/api_context.h"
+#include "apis/ask_partitions.h"
 #include "apis/broker_services.h"
 #include "apis/handlers.h"
 #include "apis/response_sizes.h"
 #include "base/number_text.h"
 #include "config/describe.h"
+#include "config/protection.h"
 #include "config/rack_settings.h"
 #include "config/replication_floor.h"
 #include "controller/topic_name.h"
@@ -284,6 +286,42 @@ std::vector<Result> take_refused(const ApiContext& shard, const RequestContext& 
   return refused;
 }
 
+// On the partition's loop, which may get the settings after the loop that asks.
+rt::Task<bool> may_remove_protected(ApiContext* shard, base::TopicIdPartition id,
+                                    const config::Protection* protection) {
+  Partition* partition = shard->partitions().find_awake(id);
+  if (partition == nullptr || partition->log() == nullptr || !partition->is_leader()) {
+    co_return false;
+  }
+  co_return partition->config().protection != *protection || partition->log()->removes_protected();
+}
+
+// Answers for the topic instead of the settings, if it is asked with kProtectionInForceKey and that
+// is not so. Only the request's first topic counts, which bounds the work.
+rt::Task<> hold_back_protection(ApiContext* shard, ImagePtr image, Question* question) {
+  std::vector<Resource>& resources = question->request.resources;
+  if (resources.empty() || !question->describer.has_topic(resources.front())) co_return;
+  const auto& keys = resources.front().configuration_keys;
+  if (!keys || std::ranges::count(*keys, config::kProtectionInForceKey) == 0) co_return;
+  const metadata::Topic* topic = image->topic(resources.front().resource_name);
+  const config::Protection protection =
+      config::protection_of(image->configs(ConfigType::kTopic, topic->name.view()));
+  std::vector<PartitionQuestion<bool, const config::Protection*>> replicas;
+  for (const auto& [index, partition] : topic->partitions) {
+    const auto located = locate(*shard, topic, wire::ErrorCode::kNone, index);
+    if (located) replicas.push_back({.at = *located, .terms = &protection, .answer = false});
+  }
+  replicas = co_await ask_partitions(*shard, std::move(replicas), &may_remove_protected);
+  const auto busy = std::ranges::find_if(replicas, [](const auto& one) { return one.answer; });
+  if (busy == replicas.end()) co_return;
+  question->refused.push_back(
+      result_for(resources.front(), wire::ErrorCode::kRequestTimedOut,
+                 "a removal of records from " +
+                     base::TopicPartition{topic->name, busy->at.id.partition}.to_string() +
+                     " had begun before, and has not ended"));
+  resources.erase(resources.begin());
+}
+
 // A type that nobody knows spoils the whole request, as in Kafka.
 std::optional<DescribedConfigs> refuse_strangers(const wire::DescribeConfigsRequest& request,
                                                  std::int16_t version) {
@@ -314,6 +352,7 @@ rt::Task<Answer> serve_describe_configs(ApiContext& shard, Request request) {
                       .refused = std::move(refused),
                       .version = context.api_version,
                       .bytes_max = described_bytes_max(shard)};
+    co_await hold_back_protection(&shard, shard.image(), &question);
     if (here) {
       described = answer_to(std::move(question));
     } else {

@@ -57,10 +57,6 @@ rt::Task<Deletion> delete_here(ApiContext& shard, base::TopicIdPartition id, bas
   if (!ready) co_return Deletion{.answer = deleted_none(id.partition, ready.error())};
   Partition& partition = **ready;
   const Partition::Use use(partition);
-  // A broker without a session may have missed a hold, and its followers would repeat the trim.
-  if (!shard.broker().session_lease().holds(shard.loop().now())) {
-    co_return Deletion{.answer = deleted_none(id.partition, wire::ErrorCode::kNotLeaderOrFollower)};
-  }
   // A hold may have come while the partition was loaded, or to this loop before the connection's.
   const ImagePtr image = shard.image();
   if ((partition.config().cleanup_compact && !partition.config().cleanup_delete) ||
@@ -70,7 +66,7 @@ rt::Task<Deletion> delete_here(ApiContext& shard, base::TopicIdPartition id, bas
   }
   if (offset == kToHighWatermark) offset = partition.replica()->high_watermark();
   const base::Offset before = partition.log()->log_start_offset();
-  const auto start = co_await partition.log()->delete_records_to(offset);
+  const auto start = co_await partition.log()->delete_records_to(offset, storage::Remover::kTrim);
   if (!start) co_return Deletion{.answer = deleted_none(id.partition, error_of(start.error()))};
   Deletion deletion{.answer = {}, .start_moved = *start > before};
   deletion.answer.partition_index = id.partition;

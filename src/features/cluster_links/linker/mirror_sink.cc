@@ -303,8 +303,8 @@ class MirrorSink final : public Sink {
     broker::Partition* partition = pull_->writable();
     if (partition == nullptr || partition->log()->high_watermark() < new_start_) co_return;
     const broker::Partition::Use use(*partition);
-    static_cast<void>(
-        co_await partition->log()->delete_records_to(std::exchange(new_start_, base::kNoOffset)));
+    static_cast<void>(co_await partition->log()->delete_records_to(
+        std::exchange(new_start_, base::kNoOffset), storage::Remover::kFollower));
   }
 
   Pull* pull_;

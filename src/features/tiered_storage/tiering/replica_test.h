@@ -9,6 +9,7 @@
 
 #include <gtest/gtest.h>
 
+#include "config/protection_rules.h"
 #include "record/builder.h"
 #include "record/control.h"
 #include "record/reader.h"
@@ -136,7 +137,8 @@ class Replica final : private Pace {
     start();
   }
   void configure() {
-    log_->set_options(storage::log_options(world_->config, storage::LogSync::kAck));
+    log_->set_options(
+        storage::log_options(config::protect(world_->config), storage::LogSync::kAck));
   }
 
   [[nodiscard]] Facts facts(bool leads = true) const {
@@ -147,7 +149,7 @@ class Replica final : private Pace {
             .last_hope = last_hope,
             .caught_up = true,
             .epoch = epoch,
-            .config = std::make_shared<config::TopicConfig>(world_->config),
+            .config = std::make_shared<config::ProtectedConfig>(config::protect(world_->config)),
             .topic = base::TopicName("t"),
             .partitions = 1,
             .switches = world_->switches};
@@ -263,7 +265,7 @@ class Replica final : private Pace {
     const storage::LogSpec spec{
         .partition = {base::TopicName("t"), kId.partition},
         .topic_id = kId.topic_id,
-        .options = storage::log_options(world_->config, storage::LogSync::kAck)};
+        .options = storage::log_options(config::protect(world_->config), storage::LogSync::kAck)};
     log_ = run(storage_->store(0).open(*storage_->place(spec, {}).value(), spec, nullptr)).value();
     log_->set_high_watermark(log_->end_offset());
     store_ = world_->bucket.open(loop());

@@ -18,7 +18,6 @@ namespace moldau::tiering {
 namespace {
 
 constexpr std::int64_t kGarbageDelayMsMax = 365 * 86'400'000LL;
-constexpr std::size_t kExpiredPagesAtOnce = 8;
 constexpr std::size_t kGarbageAtOnce = 64;
 // A check that finds more has to be repeated.
 constexpr std::size_t kSuspectsMax = 4096;
@@ -300,6 +299,7 @@ rt::Task<TieredLog::Outcome> TieredLog::visit(Facts facts) {
 
 rt::Task<TieredLog::Done> TieredLog::run(Visit* visit) {
   const Facts& facts = visit->facts;
+  if (!facts.tiered) leading_.expiry = nullptr;
   if (!facts.tiered) co_return facts.leads ? co_await wind_down(visit) : Done();
   const storage::Standing standing = access_.standing();
   const bool knows = facts.leads || (facts.caught_up && standing != storage::Standing::kPartial);
@@ -449,7 +449,8 @@ rt::Task<TieredLog::Done> TieredLog::check_has_manifest(Visit* visit) {
   co_return Done();
 }
 
-rt::Task<TieredLog::Done> TieredLog::commit(Visit* visit, tier::Manifest next) {
+rt::Task<TieredLog::Done> TieredLog::commit(Visit* visit, tier::Manifest next,
+                                            std::optional<storage::Removal> expiry) {
   if (tier_->ownership().is_held && leading_.version && manifest().state == tier::State::kLive) {
     // The original would drop these records from its disks, and the store has never had them.
     if (manifest().end < std::min(next.start, opened_end_)) co_return refusal(kHeldStore);
@@ -475,6 +476,14 @@ rt::Task<TieredLog::Done> TieredLog::commit(Visit* visit, tier::Manifest next) {
   CO_TRY(co_await visit->store().seal_pages(&next, visit->facts.epoch));
   // What it has read from the log may be of another time than its leadership.
   if (visit->stop->stop_requested()) co_return stopped();
+  if (expiry) {
+    auto pass = log_->begin_removal(*expiry);
+    if (!pass) co_return Done();
+    // Of two passes the one counts that spares fewer records.
+    if (leading_.expiry == nullptr || leading_.expiry->spared_age > expiry->spared_age) {
+      leading_.expiry = std::move(*pass);
+    }
+  }
   led_unchecked_.reset();
   Stored stored = CO_TRY(co_await visit->store().commit(
       {.manifest = std::move(next), .version = leading_.version}, /*keeps_inline=*/true));
@@ -617,55 +626,6 @@ rt::Task<TieredLog::Done> TieredLog::claim(Visit* visit) {
   // Each failure brings a claim, and must not put the sweep off for ever.
   leading_.sweep_at = std::min(leading_.sweep_at, leading_.last_sweep_at);
   co_return Done();
-}
-
-rt::Task<TieredLog::Done> TieredLog::expire(Visit* visit) {
-  const config::TopicConfig& config = visit->config();
-  // Else the log's own retention moves the log start, and the manifest follows.
-  const bool retains = log_->options().cleanup_delete && !access_.awaits_settings() &&
-                       (log_->log_start_offset() < log_->local_log_start_offset() ||
-                        (!config.cleanup_compact && !config.remote_copy_disabled));
-  const auto terms = [&] {
-    if (access_.is_loaded()) uncopied_ = access_.size_from(manifest().end);
-    const base::Timestamp now = tier_->loop().time_bounds().earliest;
-    const std::int64_t kept_ms = log_->options().retention_pause.extend(config.retention_time, now);
-    return tier::Expiry::Terms{
-        .log_start = log_->log_start_offset(),
-        .high_watermark = log_->high_watermark(),
-        .retention_ms = retains ? kept_ms : -1,
-        .retention_bytes = retains ? config.retention_bytes : -1,
-        .uncopied_bytes = manifest().end < log_->end_offset() ? uncopied_.at_least : 0,
-        .now = now,
-        .garbage_due = garbage_due(*visit)};
-  };
-  // Copying cannot go on behind a gap.
-  const bool waits = tier_->ownership().is_held && log_->log_start_offset() <= manifest().end;
-  if (!waits && tier::Expiry(manifest(), terms()).is_due(manifest())) {
-    CO_TRY(co_await claim(visit));
-    // What is known of the uncopied bytes of a log that is not loaded may be too much.
-    if (manifest().end < log_->end_offset()) CO_TRY(of_log(co_await access_.load()));
-    tier::Manifest next = manifest();
-    tier::Expiry expiry(next, terms());
-    for (std::size_t pages = 0; pages < kExpiredPagesAtOnce && expiry.needs_page(next); ++pages) {
-      const tier::Page page = CO_TRY(co_await visit->store().read_page(next.pages.front()));
-      expiry.drop_from_page(next, page);
-    }
-    // The visit has the settings from its beginning, and a hold may have come since.
-    if (log_->options().protected_age > config.protection.protected_age() ||
-        (retains && access_.awaits_settings())) {
-      co_return Done();
-    }
-    expiry.finish(next);
-    visit->more = visit->more || expiry.needs_page(next);
-    CO_TRY(co_await commit(visit, std::move(next)));
-  }
-  if (std::min(manifest().start, log_->high_watermark()) <= log_->log_start_offset()) {
-    co_return Done();
-  }
-  CO_TRY(co_await claim(visit));
-  if (visit->stop->stop_requested()) co_return stopped();
-  co_return of_log(
-      co_await access_.raise_start(std::min(manifest().start, log_->high_watermark())));
 }
 
 rt::Task<TieredLog::Done> TieredLog::clean_up(Visit* visit) {

@@ -51,7 +51,7 @@ struct Facts {
   // The leader epoch that all partitions got when the cluster last found its disks to be copied or
   // restored, or took over the store. It is 0 if that never happened (docs/internals/eras.md).
   base::LeaderEpoch era_epoch{0};
-  std::shared_ptr<const config::TopicConfig> config;
+  std::shared_ptr<const config::ProtectedConfig> config;
   base::TopicName topic;
   std::int32_t partitions = 0;
   std::vector<std::pair<std::string, std::string>> settings;
@@ -142,7 +142,7 @@ class TieredLog {
       ASSERT(archive.has_value());
       return *archive;
     }
-    [[nodiscard]] const config::TopicConfig& config() const { return *facts.config; }
+    [[nodiscard]] const config::ProtectedConfig& config() const { return *facts.config; }
   };
   // A manifest does not tell whether its objects were read in the middle of a compaction, or from
   // before a trim. So each leader uploads the log again for an erasure, and remembers that.
@@ -190,6 +190,8 @@ class TieredLog {
     // off.
     bool sweeps_removed = false;
     std::optional<Erasure> erasure;
+    // Is kept from the commit of an expiry until the log start shows its outcome.
+    storage::RemovalPass expiry;
   };
   using Done = Result<void>;
 
@@ -209,14 +211,18 @@ class TieredLog {
   rt::Task<Done> load(Visit* visit);
   rt::Task<Done> look_again(Visit* visit);
   rt::Task<Done> check_has_manifest(Visit* visit);
-  rt::Task<Done> commit(Visit* visit, tier::Manifest next);
+  // If `next` lacks records by `expiry`, and the gate bars that, nothing is committed.
+  rt::Task<Done> commit(Visit* visit, tier::Manifest next,
+                        std::optional<storage::Removal> expiry = std::nullopt);
   rt::Task<Done> claim(Visit* visit);
   rt::Task<Result<tier::Manifest>> reconcile(Visit* visit, tier::Manifest stored);
   rt::Task<Result<tier::Manifest>> cut_to_own(Visit* visit, tier::Manifest stored);
   rt::Task<Done> set_aside(Visit* visit, tier::Manifest stored, base::Offset from, std::string why);
-  rt::Task<Done> expire(Visit* visit);
   rt::Task<Done> clean_up(Visit* visit);
   rt::Task<Done> wind_down(Visit* visit);
+
+  // tiered_log_expiry.cc
+  rt::Task<Done> expire(Visit* visit);
 
   // tiered_log_copy.cc
   [[nodiscard]] std::optional<storage::ErasureGoal> erasure_to_copy() const;

@@ -191,7 +191,8 @@ bool LogCleaner::gives_up() const {
   return log_->failed() || log_->closing() || log_->changing_past() || log_->move != nullptr ||
          range_.truncations != log_->truncations || !log_->options->cleanup_compact ||
          log_->options->compaction_suspended || log_->committer->space().full() ||
-         log_->options->protected_age > range_.protected_age || log_->awaits_settings() ||
+         !may_remove({.who = Remover::kCompaction, .spared_age = range_.protected_age},
+                     log_->log->removal_facts()) ||
          log_->store->cleaning.stop_requested();
 }
 
@@ -351,8 +352,9 @@ rt::Task<Result<bool>> LogCleaner::clean_group(std::vector<SegmentRef> group) {
   log_->store->open_files.add(*output.segment, output.file, log_->outage());
   const Segment* above = log_->segment_after(group.back());
   const base::Offset end = above == nullptr ? range_.upto : above->base_offset;
-  const auto replaced =
-      co_await replace_segments(*log_, std::move(group), output.segment, range_.truncations);
+  const auto replaced = co_await replace_segments(
+      *log_, std::move(group), output.segment, range_.truncations,
+      Removal{.who = Remover::kCompaction, .spared_age = range_.protected_age});
   // Its file was opened under another name.
   log_->store->open_files.close(*output.segment);
   if (!replaced.value_or(false)) co_return replaced;

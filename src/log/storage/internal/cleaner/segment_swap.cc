@@ -131,14 +131,16 @@ rt::Task<> discard_cleaned(LogState& log, base::Offset base) {
 }
 
 rt::Task<Result<bool>> replace_segments(LogState& log, std::vector<SegmentRef> old,
-                                        SegmentRef fresh, std::uint64_t truncations) {
+                                        SegmentRef fresh, std::uint64_t truncations,
+                                        std::optional<Removal> removal) {
   const base::Offset base = fresh->base_offset;
   CO_TRY(co_await sync_directory_of(log));
   while (!may_replace(log) && !log.failed()) co_await log.changed.wait();
   const Replacing replacing(log);
   co_await log.gate.enter();
   const Gate::Pass pass(log.gate);
-  if (!still_there(log, old, truncations)) {
+  const Result<RemovalPass> allowed = removal ? log.log->begin_removal(*removal) : RemovalPass();
+  if (!allowed || !still_there(log, old, truncations)) {
     co_await discard_cleaned(log, base);
     co_return false;
   }

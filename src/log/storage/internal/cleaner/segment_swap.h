@@ -10,6 +10,7 @@
 // meanwhile. Source: storage/.../log/{LocalLog,LogLoader}.java. The log's loop.
 #pragma once
 
+#include <optional>
 #include <vector>
 
 #include "rt/task.h"
@@ -25,10 +26,12 @@ namespace moldau::storage::internal {
                                                         std::vector<logstate::AbortedTxn> txns);
 
 // `old`: finished segments of the log that follow each other; `fresh` begins where they do;
-// `truncations`: of the log, before they were read. False when the log was changed since; the new
-// files are gone then. The log has failed when an error comes after the decision.
-[[nodiscard]] rt::Task<Result<bool>> replace_segments(LogState& log, std::vector<SegmentRef> old,
-                                                      SegmentRef fresh, std::uint64_t truncations);
+// `truncations`: of the log, before they were read. `removal`: if `fresh` lacks records of them.
+// False when the log was changed since, or the removal is barred; the new files are gone then. The
+// log has failed when an error comes after the decision.
+[[nodiscard]] rt::Task<Result<bool>> replace_segments(
+    LogState& log, std::vector<SegmentRef> old, SegmentRef fresh, std::uint64_t truncations,
+    std::optional<Removal> removal = std::nullopt);
 
 // Removes N.log.cleaned and what belongs to it.
 [[nodiscard]] rt::Task<> discard_cleaned(LogState& log, base::Offset base);

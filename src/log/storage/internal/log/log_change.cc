@@ -629,7 +629,7 @@ class StartMove {
 // the start, and would read everything twice if a crash brought the old one back. `first_base`:
 // where the first segment that stays begins.
 rt::Task<Result<void>> record_start(LogState& log, base::Offset offset, base::Offset first_base,
-                                    StartMover mover) {
+                                    Remover who) {
   const bool noted = !base::planted(base::PlantedBug::kDeletionForgotten);
   if (noted) CO_TRY(co_await note_in_journal(log, EntryKind::kLogStart, offset, first_base));
   // Names may become durable in any order: of several segments one in the middle may be missing
@@ -637,7 +637,8 @@ rt::Task<Result<void>> record_start(LogState& log, base::Offset offset, base::Of
   const bool several = log.segments.size() > 1 && log.segments[1]->base_offset < first_base;
   // Retention mostly takes one segment, and of each log in turn: to write the checkpoint of all
   // logs each time would cost the square of their number. It relies on the files' names.
-  const bool names_tell = mover == StartMover::kRetention && offset <= first_base;
+  const bool names_tell =
+      (who == Remover::kRetention || who == Remover::kOffload) && offset <= first_base;
   if (!several && (names_tell || !noted)) co_return Result<void>();
   log.coming_start = std::max(log.coming_start, offset);
   co_return co_await write_offsets_now(log);
@@ -645,7 +646,18 @@ rt::Task<Result<void>> record_start(LogState& log, base::Offset offset, base::Of
 
 }  // namespace
 
-rt::Task<Result<std::size_t>> move_log_start(LogState& log, base::Offset offset, StartMover mover) {
+rt::Task<Result<std::size_t>> remove_below(LogState* log, base::Offset offset, Removal removal) {
+  const RemovalPass pass = CO_TRY(log->log->begin_removal(removal));
+  CO_TRY(co_await raise_remote_start(log, offset));
+  // A tier note with the new start cannot be taken back, so the disk has to follow it.
+  if (log->options->tiered && log->tier->note.start != kNoRemoteStart &&
+      log->tier->note.start >= offset) {
+    removal.who = Remover::kFollower;
+  }
+  co_return co_await move_log_start(*log, offset, removal);
+}
+
+rt::Task<Result<std::size_t>> move_log_start(LogState& log, base::Offset offset, Removal removal) {
   while ((log.leaving() || log.changing_past()) && !log.failed()) co_await log.changed.wait();
   CO_TRY(check_is_here(log));
   if (offset <= log.log_start) {
@@ -674,9 +686,10 @@ rt::Task<Result<std::size_t>> move_log_start(LogState& log, base::Offset offset,
   // still being finished.
   co_await finish_maintenance(log);
   if (log.failed()) co_return std::unexpected(*log.failure);
+  const RemovalPass allowed = CO_TRY(log.log->begin_removal(removal));
   const SegmentRef first_kept = log.segment_for(offset);
   const base::Offset first_base = first_kept == nullptr ? base::Offset(0) : first_kept->base_offset;
-  CO_TRY(co_await record_start(log, offset, first_base, mover));
+  CO_TRY(co_await record_start(log, offset, first_base, removal.who));
   log.log_start = std::max(log.log_start, offset);
   log.high_watermark = std::max(log.high_watermark, log.log_start);
   if (log.epochs.truncate_from_start(first_offset(log))) ++log.epochs_version;

@@ -32,19 +32,22 @@ namespace moldau::storage::internal {
 [[nodiscard]] rt::Task<Result<void>> keep_all(LogState* log, Keep keep);
 // The same for the committed batches below `offset`, while appends go on.
 [[nodiscard]] rt::Task<Result<void>> keep_below(LogState* log, base::Offset offset);
-// Raises the log start of a tiered log as far as its local start allows. Before move_log_start(),
-// unless the store has what goes.
+// Raises the log start of a tiered log as far as its local start allows. It does not ask the gate
+// of removal.h.
 [[nodiscard]] rt::Task<Result<void>> raise_remote_start(LogState* log, base::Offset offset);
 // Of a log whose appends found no space: cuts it to what is durable, and lets it go on. In the
 // background, again and again until it works.
 void take_back_later(LogState& log);
 // See Log::notice_removed_segments(). It does nothing while others change the segments.
 [[nodiscard]] rt::Task<> start_behind_removed(LogState* log);
-enum class StartMover : std::uint8_t { kRequest, kRetention };
-// Moves the log start and removes the segments that lie wholly below. A start that anybody has seen
-// holds through a crash; only the one segment that retention was just taking may come back.
+// Moves the local log start and removes the segments that lie wholly below. A start that anybody
+// has seen holds through a crash; only the one segment that retention was just taking may come
+// back.
 [[nodiscard]] rt::Task<Result<std::size_t>> move_log_start(LogState& log, base::Offset offset,
-                                                           StartMover mover);
+                                                           Removal removal);
+// The same for the true start of a tiered log too.
+[[nodiscard]] rt::Task<Result<std::size_t>> remove_below(LogState* log, base::Offset offset,
+                                                         Removal removal);
 // How long files that were renamed away stay: file.delete.delay.ms, not at all while the disk is
 // full.
 [[nodiscard]] base::Duration deletion_delay(const LogState& log);

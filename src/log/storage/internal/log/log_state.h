@@ -84,8 +84,7 @@ struct LogState : TailOwner {
   LogState(StoreState& owner, Committer& commits, LogSpec wanted);
 
   [[nodiscard]] bool failed() const { return failure != nullptr; }
-  // A leader that hung or is cut off may not know of a hold or a longer retention. If it removed
-  // records and led again, its followers would remove them too. So a full disk waits too.
+  // See RemovalFacts. A full disk waits too.
   [[nodiscard]] bool awaits_settings() const;
   // The only way to another state.
   void step(LogEvent event);
