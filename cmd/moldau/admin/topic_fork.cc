@@ -84,6 +84,7 @@ void print_fork_json(const ForkCommand& command, const client::ForkResult& resul
   print_json(boost::json::object{{"source", command.source},
                                  {"topic", command.name},
                                  {"done", !command.dry_run},
+                                 {"at_cut", !result.lacks_cut},
                                  {"shared_bytes", result.bytes.shared},
                                  {"copied_bytes", result.bytes.copied},
                                  {"partitions", std::move(partitions)},
@@ -154,6 +155,7 @@ rt::Task<int> run_fork(client::Cluster* cluster, const ForkCommand* command,
     co_return result.error().kind == client::ClientErrorKind::kUsage ? kExitUsage : kExitFailed;
   }
   command->client.json ? print_fork_json(*command, *result) : print_fork(*command, *result);
+  if (result->lacks_cut) print_error(std::string(client::kForkLacksCut));
   bool whole = tell_uncopied_groups(*command, *result);
   if (command->groups && !command->dry_run && result->groups) {
     const auto listed = co_await check_all_groups_listed(cluster);

@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "base/text.h"
 #include "client/admin.h"
+#include "client/fork_ends.h"
 #include "client/group_admin.h"
 #include "client/link_admin.h"
 #include "client/settings_admin.h"
@@ -60,9 +61,15 @@ rt::Task<client::ClientResult<std::vector<base::TopicName>>> mirrors_to_rehearse
       continue;
     if (topic.state == wire::link_word::kMirroring) {
       mirrors.push_back(topic.name);
-    } else {
-      print_error("topic " + topic.name.value() + " is left out: it is " + topic.state + ". " +
-                  topic.problem);
+    } else if (topic.state != wire::link_word::kMerging &&
+               topic.state != wire::link_word::kPromoted &&
+               topic.state != wire::link_word::kStandby) {
+      // An application that finds only some of its topics proves nothing.
+      co_return client::fail(wire::ErrorCode::kInvalidRequest,
+                             "topic " + topic.name.value() + " is " + topic.state +
+                                 ", so the rehearsal would lack it. Nothing was created. Wait "
+                                 "until it is mirroring, or name the other topics with --topic. " +
+                                 topic.problem);
     }
   }
   if (!mirrors.empty() && mirrors.size() >= options->topics.size()) co_return mirrors;
@@ -71,13 +78,40 @@ rt::Task<client::ClientResult<std::vector<base::TopicName>>> mirrors_to_rehearse
       "a rehearsal needs topics that are mirroring; see: moldau link describe " + options->name);
 }
 
+using GroupOffsets = std::map<base::GroupId, std::vector<client::CommittedOffset>>;
+
+// Takes one cut for all forks, and gives the groups the offsets that transactions had committed
+// there. They may be newer than those in `committed`, and a job would write their output again.
+rt::Task<client::ClientResult<std::optional<wire::Cut>>> cut_of_mirrors(
+    client::Cluster* cluster, std::vector<base::TopicName> mirrors, GroupOffsets* committed) {
+  std::map<base::TopicId, base::TopicName> names;
+  std::vector<base::TopicId> ids;
+  for (const base::TopicName& name : mirrors) {
+    ids.push_back(CO_TRY(co_await cluster->topic(name)).id);
+    names.emplace(ids.back(), name);
+  }
+  auto cut = CO_TRY(co_await client::take_cut(cluster, std::move(ids), ".*"));
+  if (!cut) co_return std::nullopt;
+  for (const wire::Cut::Group& group : cut->groups) {
+    auto& offsets = (*committed)[group.group_id];
+    for (const wire::Cut::Committed& one : group.offsets) {
+      const auto name = names.find(one.topic_id);
+      if (!one.transactional || name == names.end()) continue;
+      const base::TopicPartition partition{name->second, one.partition_index};
+      std::erase_if(offsets, [&](const auto& old) { return old.partition == partition; });
+      offsets.push_back({.partition = partition, .offset = one.offset});
+    }
+  }
+  co_return cut;
+}
+
 rt::Task<client::ClientResult<RehearsalWork>> begin_rehearsal(client::Cluster* cluster,
                                                               const LinkOptions* options) {
   const auto mirrors = CO_TRY(co_await mirrors_to_rehearse(cluster, options));
   // The offsets come first, so that no group is ahead of its output in the forks.
   client::GroupAdmin admin(*cluster);
   const auto groups = CO_TRY(co_await admin.list());
-  std::map<base::GroupId, std::vector<client::CommittedOffset>> committed;
+  GroupOffsets committed;
   for (const client::ListedGroup& group : groups) {
     auto offsets = co_await admin.committed(group.id, client::offset_kind_of(group.type));
     // This user could not use the rehearsal's group either, since it has the same ACLs.
@@ -88,15 +122,21 @@ rt::Task<client::ClientResult<RehearsalWork>> begin_rehearsal(client::Cluster* c
     }
     committed[group.id] = CO_TRY(std::move(offsets));
   }
+  CO_TRY(co_await check_coordinators(cluster, Coordinated::kGroups));
+  const auto cut = CO_TRY(co_await cut_of_mirrors(cluster, mirrors, &committed));
   RehearsalWork work;
-  work.require(co_await check_coordinators(cluster, Coordinated::kGroups));
+  bool lacks_cut = false;
   std::map<base::TopicName, std::vector<client::ForkedPartition>> forks;
   for (const base::TopicName& name : mirrors) {
-    client::ForkOptions wanted{.source = name, .name = rehearsed(name)};
+    client::ForkOptions wanted{
+        .source = name, .name = rehearsed(name), .cut = cut ? &*cut : nullptr};
     auto fork = co_await client::fork_topic(cluster, std::move(wanted));
     work.note(work.topics, rehearsed(name).value(), fork);
-    if (fork) forks[name] = std::move(fork->partitions);
+    if (!fork) continue;
+    lacks_cut = lacks_cut || fork->lacks_cut;
+    forks[name] = std::move(fork->partitions);
   }
+  if (lacks_cut) print_error(std::string(client::kForkLacksCut));
   for (const client::ListedGroup& group : groups) {
     std::vector<client::CommittedOffset> offsets;
     for (const client::CommittedOffset& one : committed[group.id]) {

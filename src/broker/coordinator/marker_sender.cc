@@ -9,6 +9,7 @@
 #include "base/planted.h"
 #include "replication/replica_manager.h"
 #include "rt/sleep.h"
+#include "wire/replication_tags.h"
 #include "wire/topic_entry.h"
 
 namespace moldau::broker {
@@ -30,6 +31,7 @@ void add_marker(wire::WriteTxnMarkersRequest& request, const txn::Markers& marke
   marker.transaction_result = markers.commit;
   marker.coordinator_epoch = epoch;
   marker.transaction_version = static_cast<std::int8_t>(markers.version);
+  marker.unknown_tags.push_back(wire::decision_tag({.time = markers.decided}));
   for (const base::TopicPartition& each : partitions) {
     wire::entry_of_topic(marker.topics, each.topic).partition_indexes.push_back(each.partition);
   }

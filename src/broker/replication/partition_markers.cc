@@ -44,7 +44,11 @@ rt::Task<> Partition::write_marker(record::EndTxnMarker marker, std::int16_t tra
     transactions_.marker_skipped(marker.producer_id, marker.producer_epoch);
     co_return;
   }
-  marker.timestamp = replicas_->loop().wall_now();
+  // A coordinator's wrong clock must not reach retention.
+  const base::Timestamp now = replicas_->loop().wall_now();
+  const std::int64_t lateness = record::kMarkerLatenessMax.count();
+  if (marker.timestamp < now - lateness || marker.timestamp > now + lateness)
+    marker.timestamp = now;
   const auto info = append_for_coordinator(record::end_txn_batch(marker),
                                            {.transaction_version = transaction_version});
   if (info) {

@@ -376,7 +376,8 @@ void TransactionCoordinator::advance(Step& step, Place place) {
                                    .producer = decided->producer,
                                    .commit = decided->state == State::kPrepareCommit,
                                    .version = decided->version,
-                                   .partitions = decided->partitions});
+                                   .partitions = decided->partitions,
+                                   .decided = decided->updated});
   }
 }
 

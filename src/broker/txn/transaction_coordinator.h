@@ -100,6 +100,7 @@ struct Markers {
   bool commit = false;
   std::int16_t version = 0;  // of the protocol
   Partitions partitions;
+  base::Timestamp decided = base::kNoTimestamp;
 };
 
 struct Output {

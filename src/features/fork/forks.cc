@@ -44,8 +44,13 @@ rt::Task<wire::ForkReceipt> issue_fork_receipt(ReplicationServices* node) {
       .expires = node->loop0().wall_now() + kForkReceiptLife / std::chrono::milliseconds(1)};
 }
 
+struct PlanTerms {
+  base::Timestamp at;
+  base::Offset end_max;
+};
+
 rt::Task<PlannedFork> plan_fork_here(ApiContext* shard, base::TopicIdPartition id,
-                                     base::Timestamp at) {
+                                     PlanTerms terms) {
   PlannedFork plan{.partition_index = id.partition};
   const auto ready = co_await prepared_partition(*shard, id, base::kNoLeaderEpoch);
   if (!ready || (*ready)->replica()->high_watermark_lags()) {
@@ -61,8 +66,8 @@ rt::Task<PlannedFork> plan_fork_here(ApiContext* shard, base::TopicIdPartition i
   }
   storage::Log* log = partition->log();
   plan.leader_epoch = partition->replica()->leader_epoch();
-  const auto point =
-      co_await log->point_in_time(at < base::Timestamp(0) ? base::Timestamp(INT64_MAX) : at);
+  const auto point = co_await log->point_in_time(
+      terms.at < base::Timestamp(0) ? base::Timestamp(INT64_MAX) : terms.at);
   const ImagePtr image = shard->image();
   const metadata::Partition* registration = image->partition(id);
   if (!point) {
@@ -77,9 +82,12 @@ rt::Task<PlannedFork> plan_fork_here(ApiContext* shard, base::TopicIdPartition i
     plan.error_message = std::string(config::kFillingText);
   } else {
     plan.start_offset = log->log_start_offset();
-    plan.end_offset = std::max(point->offset, plan.start_offset);
+    const base::Offset end =
+        terms.end_max < base::Offset(0) ? point->offset : std::min(point->offset, terms.end_max);
+    plan.end_offset = std::max(end, plan.start_offset);
+    plan.commits_end = log->producers().commits_end();
     plan.last_epoch = log->epoch_for_offset(plan.end_offset - 1).value_or(base::kNoLeaderEpoch);
-    plan.compacted = point->compacted;
+    plan.compacted = point->compacted || end < log->compacted_upto();
     // A compacted log is local as a whole, and the store's copy may be compacted further.
     plan.in_tier =
         partition->remote_log() != nullptr &&
@@ -127,14 +135,15 @@ rt::Task<wire::PlanForkResponse> plan_fork(ApiContext* shard, RequestContext con
   const metadata::Topic* topic = allowed ? image->topic(request.topic.view()) : nullptr;
   const std::size_t count = topic == nullptr ? 0 : topic->partitions.size();
   wire::PlanForkResponse response;
-  std::vector<PartitionQuestion<PlannedFork, base::Timestamp>> questions;
+  std::vector<PartitionQuestion<PlannedFork, PlanTerms>> questions;
   for (const auto& partition : request.partitions) {
     const auto located = locate(*shard, topic,
                                 allowed ? wire::ErrorCode::kUnknownTopicOrPartition
                                         : wire::ErrorCode::kTopicAuthorizationFailed,
                                 partition.partition_index);
     if (located && questions.size() < count) {
-      questions.push_back({.at = *located, .terms = request.at});
+      questions.push_back(
+          {.at = *located, .terms = {.at = request.at, .end_max = partition.end_max}});
     } else {
       response.partitions.push_back(
           {.partition_index = partition.partition_index,

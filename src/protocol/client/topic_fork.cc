@@ -9,6 +9,7 @@
 #include "base/endian.h"
 #include "client/admin.h"
 #include "client/attempts.h"
+#include "client/fork_ends.h"
 #include "client/group_admin.h"
 #include "client/internal/refusal.h"
 #include "client/tier_admin.h"
@@ -60,6 +61,11 @@ class TopicFork {
 
   rt::Task<ClientResult<void>> plan();
   rt::Task<ClientResult<void>> plan_once();
+  // Without `ends_max` the partitions end at the fork's time.
+  rt::Task<ClientResult<void>> ask_leaders(ForkEnds ends_max);
+  [[nodiscard]] ForkEnds planned_ends() const;
+  rt::Task<ClientResult<ForkEnds>> ends_at_cut();
+  [[nodiscard]] ForkSource source() const { return {options_.source, source_id_, options_.token}; }
   [[nodiscard]] ClientResult<void> settle_plan();
   rt::Task<ClientResult<void>> stage();
   [[nodiscard]] bool is_in_tier() const { return std::ranges::any_of(plans_, &ForkPlan::in_tier); }
@@ -91,11 +97,13 @@ class TopicFork {
   bool may_exist_ = false;  // a request to create it had no clear outcome
 };
 
-rt::Task<ClientResult<void>> TopicFork::plan_once() {
+rt::Task<ClientResult<void>> TopicFork::ask_leaders(ForkEnds ends_max) {
   Admin admin(*cluster_);
   const auto described = CO_TRY(co_await admin.describe_topics(std::vector(1, options_.source)));
   const TopicInfo source = CO_TRY(described.front().info);
   source_id_ = source.id;
+  // A partition that is newer than the ends had no records then.
+  if (!ends_max.empty()) ends_max.resize(source.partitions.size(), base::Offset(0));
   configs_.clear();
   plans_.assign(source.partitions.size(), {.error_code = wire::ErrorCode::kLeaderNotAvailable});
   std::map<base::BrokerId, wire::PlanForkRequest> requests;
@@ -103,7 +111,9 @@ rt::Task<ClientResult<void>> TopicFork::plan_once() {
     plans_[i].partition_index = base::PartitionIndex(static_cast<std::int32_t>(i));
     const base::BrokerId leader = source.partitions[i].leader;
     if (leader == base::kNoBroker) continue;
-    requests[leader].partitions.push_back({.partition_index = plans_[i].partition_index});
+    requests[leader].partitions.push_back(
+        {.partition_index = plans_[i].partition_index,
+         .end_max = ends_max.empty() ? base::kNoOffset : ends_max[i]});
   }
   for (auto& [leader, request] : requests) {
     request.topic = options_.source;
@@ -127,6 +137,65 @@ rt::Task<ClientResult<void>> TopicFork::plan_once() {
     co_return std::unexpected(
         internal::refusal(subject(plan.partition_index), plan.error_code, plan.error_message));
   }
+  // A leader of 0.21.0 knows no `end_max`. If the epoch differs there, its staging fails.
+  for (std::size_t i = 0; i < ends_max.size(); ++i) {
+    plans_[i].end_offset =
+        std::max(std::min(plans_[i].end_offset, ends_max[i]), plans_[i].start_offset);
+  }
+  co_return ClientResult<void>();
+}
+
+ForkEnds TopicFork::planned_ends() const {
+  ForkEnds ends;
+  for (const ForkPlan& plan : plans_) ends.push_back(plan.end_offset);
+  return ends;
+}
+
+// As after a failover, a partition keeps what lies between the cut and its next commit marker. The
+// cut of a mirror stands still while no transaction commits.
+rt::Task<ClientResult<ForkEnds>> TopicFork::ends_at_cut() {
+  std::optional<wire::Cut> own;
+  const wire::Cut* cut = options_.cut;
+  if (cut == nullptr) {
+    own = CO_TRY(co_await take_cut(cluster_, std::vector(1, source_id_), ""));
+    if (own) cut = &*own;
+    // The first plan may end before the cut.
+    CO_TRY(co_await ask_leaders({}));
+  }
+  ForkEnds at_cut;
+  if (cut != nullptr) {
+    const auto topic = std::ranges::find(cut->topics, source_id_, &wire::Cut::Topic::topic_id);
+    if (topic == cut->topics.end()) {
+      co_return fail(wire::ErrorCode::kInconsistentTopicId,
+                     "the topic " + options_.source.value() + " was deleted and created again");
+    }
+    at_cut = topic->ends;
+  }
+  ForkEnds ends = planned_ends();
+  result_.lacks_cut = at_cut.empty();
+  if (result_.lacks_cut) co_return ends;
+  at_cut.resize(ends.size(), base::Offset(0));
+  for (std::size_t i = 0; i < ends.size(); ++i) {
+    if (plans_[i].commits_end != base::kNoOffset && plans_[i].commits_end <= at_cut[i]) continue;
+    ends[i] = CO_TRY(co_await first_commit(cluster_, source(), i, at_cut[i], ends[i]));
+  }
+  co_return ends;
+}
+
+rt::Task<ClientResult<void>> TopicFork::plan_once() {
+  CO_TRY(co_await ask_leaders({}));
+  // One partition splits no transaction, unless other topics are forked with it.
+  if (plans_.size() == 1 && options_.cut == nullptr) co_return ClientResult<void>();
+  ForkEnds ends = planned_ends();
+  // A topic without commits needs no coordinator.
+  if (std::ranges::any_of(
+          plans_, [](const ForkPlan& plan) { return plan.commits_end != base::Offset(0); })) {
+    ends = CO_TRY(co_await ends_at_cut());
+  }
+  if (const std::optional<base::Timestamp> at = options_.at) {
+    ends = CO_TRY(co_await whole_ends_at(cluster_, source(), std::move(ends), *at));
+  }
+  if (ends != planned_ends()) CO_TRY(co_await ask_leaders(std::move(ends)));
   co_return ClientResult<void>();
 }
 

@@ -1,12 +1,14 @@
-// Makes a topic that has another one's committed records up to a time, at the same offsets. The
-// source's replicas stage the files, or its store copies the objects; one CreateTopics request then
-// makes the fork, so whoever crashes, it is whole or absent. One loop.
+// Makes a topic that has another one's committed records up to a time, at the same offsets, and
+// of each transaction all or nothing. The source's replicas stage the files, or its store copies
+// the objects; one CreateTopics request then makes the fork, so whoever crashes, it is whole or
+// absent. One loop.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -16,6 +18,7 @@
 #include "client/cluster.h"
 #include "rt/stop.h"
 #include "rt/task.h"
+#include "wire/cut.h"
 
 namespace moldau::client {
 
@@ -36,6 +39,8 @@ struct ForkOptions {
   // In place of the source's.
   std::vector<std::pair<std::string, std::string>> configs = {};
   std::function<void(const ForkBytes&)> progress = nullptr;
+  // For several forks that end at one cut. It has the source, and outlives the call.
+  const wire::Cut* cut = nullptr;
   rt::StopToken token = {};  // gives it up, unless the topic is being created already
 };
 
@@ -53,9 +58,14 @@ struct ForkedGroup {
   ClientResult<void> result;
 };
 
+inline constexpr std::string_view kForkLacksCut =
+    "warning: a transaction that was just ending may be committed in only some partitions, because "
+    "there is no cut: the topic's source or a broker here is Apache Kafka, or the mirror is new";
+
 struct ForkResult {
   std::vector<ForkedPartition> partitions;  // by index
   ForkBytes bytes;
+  bool lacks_cut = false;  // see kForkLacksCut
   ClientResult<std::vector<ForkedGroup>> groups;
 };
 

@@ -43,6 +43,10 @@ struct EndTxnMarker {
   friend bool operator==(const EndTxnMarker&, const EndTxnMarker&) = default;
 };
 
+// A marker has the time of its coordinator's decision, by which a fork knows the markers of one
+// transaction, unless that differs by more than this from the time at which it is appended.
+inline constexpr base::Milliseconds64 kMarkerLatenessMax{60'000};
+
 [[nodiscard]] StoredBatch end_txn_batch(const EndTxnMarker& marker);
 
 // The marker in a control batch of a data partition; nothing when the batch is empty (compaction

@@ -108,6 +108,7 @@ rt::Task<wire::WriteTxnMarkersResponse> write_markers(ApiContext* shard,
   std::vector<MarkerItems> by_loop(shard->broker().shard_count());
   const ImagePtr image = shard->image();
   for (const auto& marker : request.markers) {
+    const auto decision = wire::decision_in(marker.unknown_tags);
     for (const auto& topic : marker.topics) {
       const FoundTopic found = find_topic(*image, topic.name, {}, false);
       for (const base::PartitionIndex index : topic.partition_indexes) {
@@ -121,7 +122,8 @@ rt::Task<wire::WriteTxnMarkersResponse> write_markers(ApiContext* shard,
              .marker = {.committed = marker.transaction_result,
                         .coordinator_epoch = marker.coordinator_epoch,
                         .producer_id = marker.producer_id,
-                        .producer_epoch = marker.producer_epoch},
+                        .producer_epoch = marker.producer_epoch,
+                        .timestamp = decision ? decision->time : base::kNoTimestamp},
              .transaction_version = marker.transaction_version,
              .outcome = {}});
       }
