@@ -9,6 +9,7 @@
 #include <optional>
 #include <string_view>
 
+#include "config/letter_keys.h"
 #include "config/own_topics.h"
 #include "metadata/image.h"
 #include "metadata/schemas_topic.h"
@@ -69,6 +70,8 @@ inline constexpr auto kReservedTopics = [] {
                           "Turning its tier off could erase the audit trail. Set "
                           "remote.log.copy.disable=true to copy no more, or restart all nodes with "
                           "moldau.audit.enable=false first."}},
+      // Other brokers write it with an ordinary Produce, and operators trim what they have handled.
+      {.name = config::kDefaultLetterTopic, .write = {}, .trim = {}},
       {.name = kSchemasTopic,
        .reserved_while = &registry_is_on,
        .tiered_unasked = true,

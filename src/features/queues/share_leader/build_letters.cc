@@ -1,7 +1,7 @@
 // The batch of dead letters, with Kafka's headers and texts.
-#include <array>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "record/builder.h"
 #include "record/reader.h"
@@ -10,7 +10,18 @@
 namespace moldau::broker::share_leader {
 namespace {
 
-// Gives the records of ascending offsets.
+constexpr std::string_view kLetterGroupHeader = "__dlq.errors.group";
+
+bool has_letter_headers(const record::RecordView& record) {
+  bool found = false;
+  for (const record::HeaderView& header : record.headers()) {
+    found = found || header.key == kLetterGroupHeader;
+  }
+  return found;
+}
+
+// Gives the records of ascending offsets. It passes over dead letters, since a group that read its
+// own, or those of a group that reads its own, would make letters without end.
 class SourceRecords {
  public:
   struct Found {
@@ -22,11 +33,12 @@ class SourceRecords {
   explicit SourceRecords(const LetterOrder& order)
       : batches_(order.source.value_or(base::ByteChain()).flatten()),
         copies_(order.copies),
+        has_letters_(order.from_letter_topic),
         unknown_(!order.source) {}
 
   Found find(base::Offset offset) {
     while (!batch_ || batch_->header().last_offset() < offset) {
-      if (unknown_ || !open_next_batch(offset)) return {.exists = unknown_};
+      if (unknown_ || !open_next_batch(offset)) return {.exists = unknown_ && !has_letters_};
     }
     const record::BatchHeader& header = batch_->header();
     if (is_magic2() && (offset < header.base_offset || header.attributes.control())) return {};
@@ -35,8 +47,8 @@ class SourceRecords {
       if (!more) reader_.reset();
       if (more && !*more) record_.offset = header.next_offset();
     }
-    if (!reader_) return {.exists = true};
-    if (record_.offset != offset) return {};
+    if (!reader_) return {.exists = !has_letters_};
+    if (record_.offset != offset || (has_letters_ && has_letter_headers(record_))) return {};
     return {.exists = true, .copy = copies_ ? &record_ : nullptr};
   }
   // Of the batch of the last record that was found.
@@ -57,7 +69,8 @@ class SourceRecords {
     const record::BatchHeader& header = batch_->header();
     const bool full =
         is_magic2() && header.record_count == header.next_offset() - header.base_offset;
-    if (header.last_offset() < wanted || (full && !copies_) || !batch_->check_crc()) return true;
+    const bool needs_records = !full || copies_ || has_letters_;
+    if (header.last_offset() < wanted || !needs_records || !batch_->check_crc()) return true;
     if (auto reader = record::RecordReader::open(*batch_, contexts_)) {
       reader_.emplace(std::move(*reader));
     }
@@ -66,6 +79,7 @@ class SourceRecords {
 
   record::BatchIterator batches_;
   bool copies_;
+  bool has_letters_;
   bool unknown_;  // which offsets have records
   record::CodecContexts contexts_;
   std::optional<record::BatchView> batch_;
@@ -81,28 +95,39 @@ bool add_letter(record::BatchBuilder& builder, const LetterOrder& order,
   constexpr std::size_t kLetterOverheadBytes = 320;
   const share::LetterAttempt& attempt = order.attempt;
   const std::size_t bytes = kLetterOverheadBytes + order.topic.value().size() +
-                            order.group.value().size() + (original == nullptr ? 0 : original->size);
+                            order.group.value().size() + order.cause.size() +
+                            (original == nullptr ? 0 : original->size);
   if (builder.count() > 0 && builder.size() + bytes > order.bytes_max) return false;
   if (builder.count() == attempt.letters_max) return false;
   const std::string partition = std::to_string(order.partition.value());
   const std::string offset_text = std::to_string(offset.value());
   const std::string count = std::to_string(range.count);
-  const std::string_view cause = range.rejected ? "Offset rejected by client."
-                                                : "Offset delivery count exceeded the threshold.";
-  const std::array<record::NewHeader, 7> headers{{
-      {"__dlq.errors.topic", base::as_bytes(order.topic.view())},
-      {"__dlq.errors.partition", base::as_bytes(partition)},
-      {"__dlq.errors.offset", base::as_bytes(offset_text)},
-      {"__dlq.errors.group", base::as_bytes(order.group.view())},
-      {"__dlq.errors.delivery.count", base::as_bytes(count)},
-      {"__dlq.errors.message", base::as_bytes(cause)},
-      {"__dlq.errors.copy.refused", base::as_bytes(wire::name(attempt.copy_refused_with))},
-  }};
+  std::string_view cause = range.rejected ? "Offset rejected by client."
+                                          : "Offset delivery count exceeded the threshold.";
+  if (!order.cause.empty()) cause = order.cause;
+  // The letter's own headers come last, where clients look for the header of a name.
+  std::vector<record::NewHeader> headers;
+  if (original != nullptr) {
+    for (const record::HeaderView& header : original->headers()) {
+      headers.push_back({header.key, header.value});
+    }
+  }
+  headers.insert(headers.end(), {
+                                    {"__dlq.errors.topic", base::as_bytes(order.topic.view())},
+                                    {"__dlq.errors.partition", base::as_bytes(partition)},
+                                    {"__dlq.errors.offset", base::as_bytes(offset_text)},
+                                    {kLetterGroupHeader, base::as_bytes(order.group.view())},
+                                    {"__dlq.errors.delivery.count", base::as_bytes(count)},
+                                    {"__dlq.errors.message", base::as_bytes(cause)},
+                                });
+  if (offset == attempt.without_copy) {
+    headers.push_back(
+        {"__dlq.errors.copy.refused", base::as_bytes(wire::name(attempt.copy_refused_with))});
+  }
   record::NewRecord letter{.timestamp = attempt.undated ? base::kNoTimestamp : order.now,
                            .key = {},
                            .value = {},
-                           .headers = std::span(headers).first(
-                               headers.size() - (offset == attempt.without_copy ? 0 : 1))};
+                           .headers = headers};
   if (original != nullptr) {
     letter.key = original->key;
     letter.value = original->value;

@@ -8,6 +8,7 @@
 #include "apis/forward.h"
 #include "apis/internal_replicas.h"
 #include "apis/security/letter_orders.h"
+#include "config/letter_keys.h"
 #include "config/residency.h"
 #include "rt/call.h"
 #include "wire/create_topics_request.h"
@@ -19,6 +20,9 @@ namespace {
 constexpr base::Milliseconds32 kLetterTimeout{10'000};
 // More than a Produce request has around one batch.
 constexpr std::size_t kProduceOverheadBytes = 512;
+constexpr base::Milliseconds64 kDefaultLettersRetention = std::chrono::days(30);
+constexpr std::int64_t kDefaultLettersBytesMax = std::int64_t{1} << 30;
+constexpr std::int64_t kDefaultLettersSegmentBytes = std::int64_t{64} << 20;
 
 config::Residency residency_of(const metadata::Image& image, std::string_view topic) {
   return config::Residency::of_topic(image.configs(metadata::ResourceType::kTopic, topic));
@@ -41,7 +45,15 @@ rt::Task<std::expected<void, std::string>> create_letter_topic(BrokerServices* b
     topic.configs.emplace_back().name = key;
     topic.configs.back().value = std::move(value);
   };
-  set("errors.deadletterqueue.group.enable", "true");
+  if (name == config::kDefaultLetterTopic) {
+    topic.num_partitions = 1;
+    set("cleanup.policy", "delete");
+    set("retention.ms", std::to_string(kDefaultLettersRetention.count()));
+    set("retention.bytes", std::to_string(kDefaultLettersBytesMax));
+    set("segment.bytes", std::to_string(kDefaultLettersSegmentBytes));
+  } else {
+    set("errors.deadletterqueue.group.enable", "true");
+  }
   set("message.timestamp.type", "CreateTime");
   if (residency.restricts()) set(config::kResidencyKey, residency.list());
   const auto response =
@@ -71,11 +83,11 @@ std::expected<LetterTarget, std::string> check_target(const metadata::Image& ima
                            " does not exist; create it with errors.deadletterqueue.group.enable="
                            "true");
   }
-  if (!config::takes_dead_letters(image.configs(metadata::ResourceType::kTopic, name))) {
+  if (!is_letter_topic(image, name)) {
     return std::unexpected("topic " + name + " lacks errors.deadletterqueue.group.enable=true");
   }
   const config::Residency rule = residency_of(image, from->name.view());
-  if (!rule.covers(residency_of(image, name))) {
+  if (name != config::kDefaultLetterTopic && !rule.covers(residency_of(image, name))) {
     return std::unexpected("the rule " + rule.rule_of(from->name.view()) +
                            " keeps them from topic " + name + "; give that topic the same rule");
   }
@@ -88,11 +100,29 @@ std::expected<LetterTarget, std::string> check_target(const metadata::Image& ima
   return LetterTarget{topic->name, {topic->id, index}, partition->leader};
 }
 
+// Its letters only name their records, so no right on their topic and no residency rule counts.
+rt::Task<std::expected<LetterTarget, std::string>> find_default_target(
+    ApiContext* shard, base::TopicIdPartition source) {
+  const std::string name(config::kDefaultLetterTopic);
+  if (shard->image()->topic(config::kDefaultLetterTopic) == nullptr) {
+    BrokerServices& broker = shard->broker();
+    CO_TRY(
+        co_await rt::call(shard->loop(), broker.loop0(), create_letter_topic(&broker, name, {})));
+  }
+  co_return check_target(*shard->image(), name, source);
+}
+
 }  // namespace
+
+bool is_letter_topic(const metadata::Image& image, std::string_view topic) {
+  return topic == config::kDefaultLetterTopic ||
+         config::takes_dead_letters(image.configs(metadata::ResourceType::kTopic, topic));
+}
 
 rt::Task<std::expected<LetterTarget, std::string>> find_letter_target(
     ApiContext* shard, config::ShareGroupSettings settings, base::TopicIdPartition source) {
   const std::string& name = settings.dead_letter_topic;
+  if (name.empty()) co_return co_await find_default_target(shard, source);
   if (name.starts_with("__")) {
     co_return std::unexpected("the name " + name +
                               " begins with __; set another errors.deadletterqueue.topic.name");

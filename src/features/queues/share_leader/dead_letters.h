@@ -26,6 +26,8 @@ struct LetterOrder {
   std::vector<share::DeadLetters> letters;
   share::LetterAttempt attempt;
   bool copies = false;
+  bool from_letter_topic = false;  // its letters get no further ones
+  std::string cause{};             // in place of Kafka's message
   // Whole batches of the log, with all records of those offsets. Nothing when the log cannot give
   // them any more: each offset then gets a letter without a copy.
   std::optional<base::ByteChain> source{};
@@ -46,8 +48,11 @@ struct LetterBatch {
 
 using LetterTarget = LedPartition;
 
+// Whether the topic may hold dead letters.
+[[nodiscard]] bool is_letter_topic(const metadata::Image& image, std::string_view topic);
+
 // Checks the group's topic for the letters of that partition, and creates it if the settings say
-// so.
+// so. Without one it gives config::kDefaultLetterTopic.
 rt::Task<std::expected<LetterTarget, std::string>> find_letter_target(
     ApiContext* shard, config::ShareGroupSettings settings, base::TopicIdPartition source);
 

@@ -77,7 +77,8 @@ std::shared_ptr<const GroupSettings> LoopShares::settings(const base::GroupId& g
                     .backoff = settings.own.backoff,
                     .backoff_max = settings.own.backoff_max,
                     .ordered = settings.own.orders_by_key,
-                    .delay = settings.own.delay};
+                    .delay = settings.own.delay,
+                    .letters_at_limit = has_letters};
   kept = std::make_shared<const GroupSettings>(std::move(settings));
   return kept;
 }
@@ -183,6 +184,7 @@ void LoopShares::add_counts(ShareCounts& sum) const {
   }
   sum.expired += counts_.expired;
   sum.at_limit += counts_.at_limit;
+  sum.deleted += counts_.deleted;
   sum.writes += counts_.writes;
   sum.write_errors += counts_.write_errors;
   sum.letters += counts_.letters;

@@ -54,6 +54,7 @@ struct ShareCounts {
   std::array<std::int64_t, share::kAckTypes> acknowledged{};
   std::int64_t expired = 0;
   std::int64_t at_limit = 0;
+  std::int64_t deleted = 0;
   std::int64_t writes = 0;
   std::int64_t write_errors = 0;
   std::int64_t letters = 0;

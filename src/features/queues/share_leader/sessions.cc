@@ -18,8 +18,11 @@ struct Sessions::Entry final : rt::StopCallback {
     const Entry& self = static_cast<Entry&>(callback);
     LoopShares& shares = *self.owner->shares_;
     base::GroupId group = self.place->first.group;
+    const bool routed = self.place->first.connection != nullptr;
     SessionView ended = self.owner->remove(self.place);
     if (shares.scope().stop_requested()) return;
+    // The gateway may have stopped while its member works on, so ordered locks run to their end.
+    if (routed && shares.settings(group)->rules.ordered) return;
     shares.scope().spawn(shares.release(std::move(group), ended.id, std::move(ended.partitions)));
   }
 

@@ -50,6 +50,9 @@ MetricFamilies share_metrics(const ShareCounts& counts, std::size_t sessions) {
   add("moldau_share_locks_expired_total", "Records whose lock has expired.", counts.expired);
   add("moldau_share_delivery_limit_total", "Records that have reached the delivery limit.",
       counts.at_limit);
+  add("moldau_share_records_deleted_total",
+      "Offsets that retention or a trim has deleted before their share group had finished them.",
+      counts.deleted);
   add("moldau_share_state_writes_total", "Writes to share coordinators.", counts.writes);
   add("moldau_share_state_write_errors_total", "Writes to share coordinators that have failed.",
       counts.write_errors);

@@ -167,6 +167,7 @@ void SharePartition::changed() {
   const share::Tally tally = deliveries_->take_tally();
   shares_->counts().expired += tally.expired;
   shares_->counts().at_limit += tally.at_limit;
+  trace_losses(tally);
   work_.notify_all();
   const bool keys_waited = std::exchange(keys_wait_, deliveries_->waiting().key > 0);
   if (deliveries_->next_offset() || (keys_wait_ && !keys_waited)) wake_waiters();
@@ -237,6 +238,17 @@ void SharePartition::give_back(const share::Holder& holder) {
   changed();
 }
 
+rt::Task<> SharePartition::await_load(base::Instant deadline) {
+  used_at_ = now();
+  if (look() != nullptr || now() < may_load_at_) co_return;
+  phase_ = Phase::kLoading;
+  work_.notify_all();
+  const rt::StopToken token = shares_->scope().token();
+  while (phase_ == Phase::kLoading && now() < deadline && !token.stop_requested()) {
+    co_await stored_.wait(deadline, token);
+  }
+}
+
 std::expected<std::optional<Ticket>, Problem> SharePartition::acknowledge(
     std::string_view member, std::span<const share::Acknowledgement> runs) {
   used_at_ = now();
@@ -254,7 +266,8 @@ std::expected<std::optional<Ticket>, Problem> SharePartition::acknowledge(
         std::min<std::int64_t>(run.offsets.size(), INT32_MAX);
     only_renews = only_renews && run.type == share::AckType::kRenew;
   }
-  if (only_renews) return std::nullopt;
+  // Under an order, a deposed leader must not extend a lock that its successor has inherited.
+  if (only_renews && !settings_->rules.ordered) return std::nullopt;
   // Also when nothing has changed: who has settled these offsets may still wait for the write.
   deliveries_->touch();
   changed();

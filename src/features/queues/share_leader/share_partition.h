@@ -83,7 +83,9 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   // One of these two follows each acquire(). False: the records must not be sent.
   [[nodiscard]] bool deliver(const share::Holder& holder, std::span<const share::Acquired> ranges);
   void give_back(const share::Holder& holder);
-  // No ticket when it only renews.
+  // Ends when the state is loaded, or cannot be.
+  rt::Task<> await_load(base::Instant deadline);
+  // No ticket when it only renews, in a group without an order.
   [[nodiscard]] std::expected<std::optional<Ticket>, Problem> acknowledge(
       std::string_view member, std::span<const share::Acknowledgement> runs);
   void release(std::uint64_t session);
@@ -164,6 +166,9 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   rt::Task<std::expected<void, LetterFailure>> read_originals(LetterOrder* order,
                                                               AnswerBudget::Hold* hold);
   void await_lost_originals(const LetterOrder& order);
+  // For the records that leave the queue unfinished, and without a letter of their own.
+  void trace_losses(const share::Tally& tally);
+  static rt::Task<> write_deletion_letters(std::shared_ptr<SharePartition> self);
 
   LoopShares* shares_;
   SharePartitionKey key_;
@@ -200,6 +205,13 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   bool keys_wait_ = false;               // at the last change
   std::uint64_t view_ = 0;  // changes when what was read no longer holds for the deliveries
 
+  // Unfinished records that the log's start has passed, and that no letter names yet.
+  struct Deleted {
+    share::Offsets offsets{};
+    std::int64_t records = 0;
+    bool writing = false;
+  };
+  Deleted deleted_;
   bool writing_letters_ = false;
   bool watching_ = false;
   std::vector<rt::Signal*> waiters_;

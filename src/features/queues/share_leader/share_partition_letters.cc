@@ -4,7 +4,10 @@
 #include <algorithm>
 #include <utility>
 
+#include <fmt/core.h>
+
 #include "base/backoff.h"
+#include "config/letter_keys.h"
 #include "record/placeholder.h"
 #include "rt/sleep.h"
 #include "rt/work.h"
@@ -20,13 +23,75 @@ constexpr base::Duration kLetterPauseMin = std::chrono::milliseconds(50);
 constexpr base::Duration kLetterPauseMax = std::chrono::seconds(2);
 // A change of leader or a new topic takes less, and is no finding.
 constexpr base::Duration kLetterPatience = std::chrono::seconds(1);
+// No stored state waits for the letter about deleted records. The node's log has them too.
+constexpr base::Duration kDeletionLetterTimeout = std::chrono::minutes(5);
 
 void keep_letters_below(std::vector<share::DeadLetters>& letters, base::Offset end) {
   std::erase_if(letters, [end](const auto& range) { return range.offsets.first >= end; });
   if (!letters.empty()) letters.back().offsets.end = std::min(letters.back().offsets.end, end);
 }
 
+rt::Task<bool> send_deletion_letter(ApiContext* shard, base::TopicIdPartition source,
+                                    LetterOrder* order) {
+  const auto target = co_await find_letter_target(shard, {}, source);
+  order->now = shard->loop().time_bounds().stamp;
+  const auto batch = build_letters(*order);
+  if (!target || !batch) co_return false;
+  co_return (co_await send_letters(shard, *target, &*batch)).has_value();
+}
+
 }  // namespace
+
+void SharePartition::trace_losses(const share::Tally& tally) {
+  const share::Rules& rules = settings_->rules;
+  if (tally.at_limit > 0 && !rules.letters_at_limit) {
+    shares_->log().write(base::LogLevel::kWarn,
+                         "{} has archived {} records at the delivery limit without dead letters; "
+                         "run moldau cluster features upgrade share.version=2",
+                         {name(), tally.at_limit});
+  }
+  if (tally.deleted == 0) return;
+  shares_->counts().deleted += tally.deleted;
+  const share::Offsets among = tally.deleted_among;
+  LOG_WARN(shares_->loop().log(), "share",
+           "retention or a trim has deleted up to {count} unfinished records of {partition}, from "
+           "offset {first} to {last}",
+           tally.deleted, name(), among.first, among.end - 1);
+  deleted_.offsets = {deleted_.records == 0 ? among.first : deleted_.offsets.first, among.end};
+  deleted_.records += tally.deleted;
+  if (!shares_->scope().stop_requested() && !std::exchange(deleted_.writing, true)) {
+    shares_->scope().spawn(write_deletion_letters(shared_from_this()));
+  }
+}
+
+// One letter names all that was deleted since the last one. It goes to the default topic, since the
+// readers of a group's own topic expect a letter for each failed record.
+rt::Task<> SharePartition::write_deletion_letters(std::shared_ptr<SharePartition> self) {
+  LoopShares& shares = *self->shares_;
+  const rt::StopToken token = shares.scope().token();
+  while (self->deleted_.records > 0) {
+    const std::int64_t records = std::exchange(self->deleted_.records, 0);
+    const share::Offsets among = self->deleted_.offsets;
+    const ImagePtr image = shares.shard().image();
+    const metadata::Topic* topic = image->topic(self->key_.topic);
+    if (topic == nullptr || topic->name.view() == config::kDefaultLetterTopic) break;
+    LetterOrder order{self->key_.group,
+                      topic->name,
+                      self->key_.partition,
+                      {{.offsets = {among.first, among.first + 1}}},
+                      {}};
+    order.cause = fmt::format("Deleted unfinished: up to {} of the offsets {} to {}.", records,
+                              among.first.value(), among.end.value() - 1);
+    const base::Instant deadline = self->now() + kDeletionLetterTimeout;
+    base::Backoff backoff(kLetterPauseMin, kLetterPauseMax);
+    while (!co_await send_deletion_letter(&shares.shard(), self->id(), &order)) {
+      ++shares.counts().letter_errors;
+      if (self->now() >= deadline) break;
+      if (!co_await rt::sleep_for(shares.loop(), backoff.next(), token)) co_return;
+    }
+  }
+  self->deleted_ = {};
+}
 
 rt::Task<> SharePartition::write_letters(std::shared_ptr<SharePartition> self) {
   LoopShares& shares = *self->shares_;
@@ -69,7 +134,9 @@ rt::Task<std::expected<void, LetterFailure>> SharePartition::write_batch(
                     deliveries_->dead_letters(kLetterOffsetsMax), attempt};
   if (order.letters.empty()) co_return {};
   // Otherwise the group has no such topic any more. What is due stays due at a lower share.version.
-  if (const auto settings = settings_; !settings->own.dead_letter_topic.empty()) {
+  const auto settings = settings_;
+  const bool has_topic = !settings->own.dead_letter_topic.empty();
+  if (has_topic || settings->rules.letters_at_limit) {
     ApiContext* shard = &shares_->shard();
     const auto target = co_await find_letter_target(shard, settings->own, id());
     if (!target) co_return std::unexpected(LetterFailure{target.error()});
@@ -78,7 +145,10 @@ rt::Task<std::expected<void, LetterFailure>> SharePartition::write_batch(
     // The read may have met damage, which ends the leadership.
     if (look() == nullptr || load != load_) co_return {};
     await_lost_originals(order);
-    order.copies = settings->own.dead_letter_copies_record;
+    // The read may have waited for an object store, while an admin has turned the copies off.
+    if (settings_->own != settings->own) co_return {};
+    order.copies = has_topic && settings->own.dead_letter_copies_record;
+    order.from_letter_topic = is_letter_topic(*shard->image(), order.topic.view());
     order.now = shares_->loop().time_bounds().stamp;
     order.bytes_max = kLetterBatchBytes;
     auto batch = co_await rt::run_work(shares_->loop(), [&order] { return build_letters(order); });

@@ -184,8 +184,10 @@ rt::Task<> SharePartition::load() {
                          {name()});
   }
   stored_start_ = stored.start;
+  deliveries->inherit_locks(stored, now());
   deliveries_ = std::move(deliveries);
   phase_ = Phase::kServing;
+  stored_.notify_all();
   wake_waiters();
 }
 

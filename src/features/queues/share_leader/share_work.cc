@@ -121,6 +121,13 @@ bool ShareWork::waits() const {
 
 rt::Task<> ShareWork::visit_here(Part* part, bool is_last) {
   for (ShareItem* item : part->items) {
+    // The member may hold a lock that this leader inherits.
+    if (!item->batches.empty() && part->shares->settings(terms_.group)->rules.ordered) {
+      const auto partition = part->shares->find_or_make(key_of(*item), terms_.owner);
+      if (partition) co_await (*partition)->await_load(began_ + kShareStatePatience);
+    }
+  }
+  for (ShareItem* item : part->items) {
     if (!item->batches.empty()) acknowledge(*part, *item);
     if (item->joins) {
       if (const auto partition = part->shares->find(key_of(*item))) partition->join();
