@@ -26,11 +26,12 @@ Digest digest_of(const record::BatchHeader& header, const record::RecordView& re
   Digest digest{.offset = record.offset,
                 .content = base::sip_hash(kDigestKey, std::as_bytes(std::span(parts))).low,
                 .is_tombstone = !record.value,
+                .is_marker = header.attributes.control(),
                 .version = links::version_of(header, holder),
                 .time = record.timestamp};
   digest.origin_offset = digest.version.end - (header.next_offset() - record.offset);
   if (record.key) digest.key = base::sip_hash(kDigestKey, *record.key);
-  digest.is_abort_marker = header.attributes.control() && record.key &&
+  digest.is_abort_marker = digest.is_marker && record.key &&
                            record::parse_control_key(*record.key) == record::ControlType::kAbort;
   return digest;
 }
@@ -46,6 +47,20 @@ void keep_first(Outcome& outcome, Difference found) {
 }
 
 }  // namespace
+
+void Dropped::add(base::Offset offset, base::Timestamp time) {
+  add({.records = 1,
+       .first = offset,
+       .last = offset,
+       .newest = time < base::Timestamp(0) ? base::Timestamp(INT64_MAX) : time});
+}
+
+void Dropped::add(const Dropped& other) {
+  records += other.records;
+  first = std::min(first, other.first);
+  last = std::max(last, other.last);
+  newest = std::max(newest, other.newest);
+}
 
 std::expected<std::vector<Digest>, std::string> digests_of(const links::Batches& batches,
                                                            base::Offset from,
@@ -86,6 +101,8 @@ void LogComparison::add(Side side, const std::vector<Digest>& digests, Extent re
       outcome_.difference = {at, at, "The two have different records."};
     } else if (at < (there ? copy_ : source_).read.start) {
       ++outcome_.deleted;
+      if (there && !source_.digests.front().is_marker)
+        outcome_.dropped.add(at, source_.digests.front().time);
     } else if (there) {
       outcome_.difference = {at, base::kNoOffset, "The source has a record that the copy lacks."};
     } else if (copy_.digests.front().is_abort_marker) {
@@ -101,12 +118,15 @@ void LogComparison::add(Side side, const std::vector<Digest>& digests, Extent re
 
 void TableComparison::add(Side side, const std::vector<Digest>& digests) {
   for (const Digest& digest : digests) {
-    if (!digest.key) continue;
-    Key& key = keys_[*digest.key];
-    (side == Side::kSource ? key.source : key.copy) = {.offset = digest.offset,
-                                                       .content = digest.content,
-                                                       .version = digest.version,
-                                                       .is_live = !digest.is_tombstone};
+    // Compaction keeps every record without a key, so its content stands in for one.
+    Key& key = keys_[digest.key.value_or(base::Hash128{.low = digest.content})];
+    key.is_keyless = !digest.key;
+    (side == Side::kSource ? key.source : key.copy) = {
+        .offset = digest.offset,
+        .content = digest.content,
+        .version = digest.version,
+        .time = digest.time,
+        .is_live = key.is_keyless || !digest.is_tombstone};
   }
 }
 
@@ -114,6 +134,7 @@ Difference TableComparison::Key::difference() const {
   const char* what = "The two have different last records for the key.";
   if (!source.is_live) what = "The copy has a value for the key, and the source has none.";
   if (!copy.is_live) what = "The source has a value for the key, and the copy has none.";
+  if (is_keyless) what = "The source has a record without a key that the copy lacks.";
   return {.source_offset = source.offset, .offset = copy.offset, .what = what};
 }
 
@@ -126,9 +147,12 @@ Outcome TableComparison::of_mirror(Extent source, Extent copy) const {
       ++outcome.compared;
     } else if (key.source.offset >= copy.end || key.copy.offset >= source.end) {
       ++outcome.behind;
-    } else if (key.copy.offset == base::kNoOffset
-                   ? key.source.offset < copy.start
-                   : key.source.offset == base::kNoOffset && key.copy.offset < source.start) {
+    } else if (key.copy.offset == base::kNoOffset && key.source.offset < copy.start) {
+      ++outcome.deleted;
+      outcome.dropped.add(key.source.offset, key.source.time);
+    } else if (key.source.offset == base::kNoOffset &&
+               (key.copy.offset < source.start || key.is_keyless)) {
+      // Apache Kafka's compaction removes records without a key.
       ++outcome.deleted;
     } else {
       keep_first(outcome, key.difference());
@@ -150,10 +174,13 @@ Outcome TableComparison::of_merge(Extent source, Extent copy, base::Offset copie
       ++outcome.compared;
     } else if (key.source.offset >= copied) {
       ++outcome.behind;
-    } else if (here && !from_source && (!there || key.source.version < key.copy.version)) {
+    } else if (here && !from_source && !key.is_keyless &&
+               (!there || key.source.version < key.copy.version)) {
       ++outcome.newer_here;
-    } else if (here ? !there && key.copy.version.end <= source.start
-                    : copy.start > base::Offset(0)) {
+    } else if (!here && copy.start > base::Offset(0)) {
+      ++outcome.deleted;
+      outcome.dropped.add(key.source.offset, key.source.time);
+    } else if (!there && (key.copy.version.end <= source.start || key.is_keyless)) {
       ++outcome.deleted;
     } else {
       keep_first(outcome, key.difference());

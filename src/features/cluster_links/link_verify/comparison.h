@@ -24,6 +24,7 @@ struct Digest {
   // A hash of the record's key, value, headers and timestamp.
   std::uint64_t content = 0;
   bool is_tombstone = false;
+  bool is_marker = false;
   bool is_abort_marker = false;
   links::Version version;
   // In a merged topic, the record's offset in the region in which it was first written.
@@ -60,6 +61,19 @@ struct Lack {
   friend bool operator==(const Lack&, const Lack&) = default;
 };
 
+// The records, or the keys of a compacted topic, that the source has and the copy has deleted.
+struct Dropped {
+  std::int64_t records = 0;
+  // Offsets at the source.
+  base::Offset first{INT64_MAX};
+  base::Offset last{-1};
+  // A record without a timestamp counts as the newest.
+  base::Timestamp newest{-1};
+
+  void add(base::Offset offset, base::Timestamp time);
+  void add(const Dropped& other);
+};
+
 struct Outcome {
   // The number of records that were compared, or of keys in a compacted topic.
   std::int64_t compared = 0;
@@ -67,6 +81,8 @@ struct Outcome {
   std::int64_t behind = 0;
   // The number of offsets or keys that one side has deleted through retention or DeleteRecords.
   std::int64_t deleted = 0;
+  // The copy's part of `deleted`. The caller finds out whether retention explains it.
+  Dropped dropped;
   // In a merged topic (one that clients write in several regions), the number of records, or of
   // keys, whose last write in this cluster has not reached the source cluster yet.
   std::int64_t newer_here = 0;
@@ -101,8 +117,8 @@ class LogComparison {
   Outcome outcome_;
 };
 
-// Checks that two compacted logs have the same last record for each key. The caller reads the
-// source before the copy.
+// Checks that two compacted logs have the same last record for each key, and that the copy has the
+// source's records without a key. The caller reads the source before the copy.
 class TableComparison {
  public:
   void add(Side side, const std::vector<Digest>& digests);
@@ -117,12 +133,15 @@ class TableComparison {
     base::Offset offset{-1};
     std::uint64_t content = 0;
     links::Version version;
+    base::Timestamp time{-1};
     // True if the key has a record, and that record is not a tombstone.
     bool is_live = false;
   };
   struct Key {
     Last source;
     Last copy;
+    // The entry is that of a record without a key.
+    bool is_keyless = false;
 
     [[nodiscard]] Difference difference() const;
   };

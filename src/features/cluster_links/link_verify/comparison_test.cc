@@ -68,6 +68,7 @@ TEST(LogComparison, AHoleIsADifferenceAndADeletedStartIsNot) {
       logs.add(lacking, {written(1, 1, 2)}, extent(start, 2));
       EXPECT_EQ(logs.outcome().difference.has_value(), start == 0);
       EXPECT_EQ(logs.outcome().deleted, start);
+      EXPECT_EQ(logs.outcome().dropped.records, lacking == Side::kCopy ? start : 0);
     }
   }
 }
@@ -86,6 +87,32 @@ TEST(TableComparison, FindsAMissedTombstoneBeforeALaterDifference) {
   const auto both = tables({written(5, 2, 6)}, {written(1, 1, 5), written(5, 2, 7)});
   EXPECT_EQ(place_of(both.of_mirror(extent(0, 6), extent(0, 6))), std::pair(-1L, 1L));
   EXPECT_EQ(place_of(both.of_mirror(extent(2, 6), extent(0, 6))), std::pair(5L, 5L));
+}
+
+TEST(TableComparison, NotesTheKeysThatOnlyTheCopyHasDeleted) {
+  Digest old = written(0, 1, 1);
+  old.time = base::Timestamp(7);
+  const auto both = tables({old, written(1, 2, 2)}, {written(1, 2, 2)});
+  for (const Outcome& outcome : {both.of_mirror(extent(0, 2), extent(1, 2)),
+                                 both.of_merge(extent(0, 2), extent(1, 2), Offset(2), kThere)}) {
+    EXPECT_EQ(outcome.dropped.records, 1);
+    EXPECT_EQ(outcome.dropped.newest, old.time);
+  }
+  const Outcome other = tables({}, {old}).of_mirror(extent(1, 1), extent(0, 1));
+  EXPECT_EQ(std::pair(other.deleted, other.dropped.records), std::pair(1L, 0L));
+}
+
+TEST(TableComparison, TheCopyHasEachRecordWithoutAKey) {
+  const Digest first{.offset = Offset(0), .content = 5, .is_tombstone = true};
+  const Digest second{.offset = Offset(1), .content = 6};
+  const Extent all = extent(0, 2);
+  EXPECT_EQ(tables({first, second}, {first, second}).of_mirror(all, all).compared, 2);
+  const auto lacking = tables({first, second}, {second});
+  EXPECT_EQ(place_of(lacking.of_mirror(all, all)), std::pair(0L, -1L));
+  EXPECT_EQ(place_of(lacking.of_merge(all, all, Offset(2), kThere)), std::pair(0L, -1L));
+  const auto compacted_by_kafka = tables({second}, {first, second});
+  EXPECT_FALSE(compacted_by_kafka.of_mirror(all, all).difference);
+  EXPECT_FALSE(compacted_by_kafka.of_merge(all, all, Offset(2), kThere).difference);
 }
 
 TEST(TableComparison, AMergeLacksNothingThatItHasCopied) {

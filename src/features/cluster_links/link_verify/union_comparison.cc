@@ -88,17 +88,22 @@ void UnionComparison::judge(base::ProducerId id, Origin& origin, Side lacking) c
   bool deleted = is_last ? queue.deletions < log.deletions &&
                                record.time <= log.kept_since.value_or(record.time)
                          : queue.waiting.front().follows_deletion;
+  // What the link has passed is not on its way, and a deletion may have taken all of an origin.
+  const bool has_come = in_copy && record.offset < terms_.copied &&
+                        queue.deletions < log.deletions && (deleted || !terms_.copy_hides);
   if (id == (in_copy ? terms_.own_origin : terms_.source_origin)) {
     // It was written after the comparison had begun.
     if (in_copy && is_last && record.origin_offset >= terms_.copy_end) return;
     deleted = record.origin_offset < log.read.start;
-  } else if (is_last && (id == terms_.own_origin || id == terms_.source_origin ||
-                         terms_.arriving.contains(id))) {
+  } else if (is_last && !has_come &&
+             (id == terms_.own_origin || id == terms_.source_origin ||
+              terms_.arriving.contains(id))) {
     ++(in_copy ? origin.counts.behind : origin.counts.newer_here);
     return;
   }
   if (deleted || (record.time >= base::Timestamp(0) && record.time < terms_.expired_before)) {
     ++origin.counts.deleted;
+    if (in_copy) origin.counts.dropped.add(record.offset, record.time);
     return;
   }
   if (queue.lack.records == 0) queue.lack = {.origin = id, .side = lacking, .first = record.offset};
@@ -112,6 +117,7 @@ bool UnionComparison::needs_another_pass() {
     outcome_.compared += origin.counts.compared;
     outcome_.behind += origin.counts.behind;
     outcome_.deleted += origin.counts.deleted;
+    outcome_.dropped.add(origin.counts.dropped);
     outcome_.newer_here += origin.counts.newer_here;
     for (const Queue& queue : origin.sides) {
       if (queue.lack.records > 0) outcome_.lacks.push_back(queue.lack);

@@ -30,6 +30,10 @@ struct UnionTerms {
   // Where the comparison ends. The source's end must be the one that was asked for later.
   base::Offset source_end{0};
   base::Offset copy_end{0};
+  // The source offset that the link had reached before `copy_end` was asked for.
+  base::Offset copied{-1};
+  // An open transaction hides the copy's newest records.
+  bool copy_hides = false;
   std::size_t unmatched_max = kUnmatchedMax;
 };
 

@@ -83,6 +83,15 @@ TEST(UnionComparison, ADeletionExcusesNoRecordThatIsNewerThanWhatIsLeft) {
   EXPECT_TRUE(MergedLogs().compare("a0 e1", "-- e1").lacks.empty());
 }
 
+TEST(UnionComparison, RecordsThatWereCopiedAndDeletedAreNotOnTheirWay) {
+  MergedLogs logs;
+  logs.terms.copied = Offset(2);
+  const Outcome outcome = logs.compare("e0 e1 e2 u2", "-- -- u2");
+  EXPECT_EQ(counts_of(outcome), (std::array<std::int64_t, 5>{1, 1, 0, 2, 0}));
+  EXPECT_EQ(outcome.dropped.records, 2);
+  EXPECT_EQ(outcome.dropped.last, Offset(1));
+}
+
 TEST(UnionComparison, AStandbyContinuesTheRegionThatItHasReplaced) {
   MergedLogs logs;
   logs.terms.same_as = {{kReplaced, kEu}};

@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "base/planted.h"
 #include "base/result.h"
 #include "base/text.h"
 #include "client/link_admin.h"
@@ -92,14 +93,19 @@ class PartitionVerifier {
   [[nodiscard]] bool is_left_out() const {
     return told_.merged && !told_.compacted && told_.origins.empty();
   }
-  [[nodiscard]] bool begins_later() const { return copy_.read.start > source_.read.start; }
 
  private:
-  rt::Task<ClientResult<client::LogPiece>> fetch(Side side, base::Offset from);
+  rt::Task<ClientResult<client::LogPiece>> fetch(Side side, base::Offset from,
+                                                 bool with_expiry = false);
+  // Up to the high watermark, whatever the kind of topic.
+  rt::Task<ClientResult<client::LogPiece>> fetch_all_of_copy(base::Offset from);
+  rt::Task<ClientResult<bool>> copy_holds(std::int64_t bytes);
+  // Makes a difference of `outcome.dropped`, unless the copy's retention explains it.
+  rt::Task<ClientResult<Outcome>> judge_dropped(Outcome outcome);
   rt::Task<ClientResult<std::vector<Digest>>> read_on(Reading* reading);
   rt::Task<ClientResult<Outcome>> compare_logs(std::vector<Digest> first);
   rt::Task<ClientResult<Outcome>> compare_tables(std::vector<Digest> first, base::Offset copied);
-  rt::Task<ClientResult<Outcome>> compare_unions(std::vector<Digest> first,
+  rt::Task<ClientResult<Outcome>> compare_unions(std::vector<Digest> first, base::Offset copied,
                                                  const TopicInLinks* links);
   rt::Task<ClientResult<void>> read_table(Reading* reading, TableComparison* table);
 
@@ -113,7 +119,8 @@ class PartitionVerifier {
   Reading copy_{.side = Side::kCopy};
 };
 
-rt::Task<ClientResult<client::LogPiece>> PartitionVerifier::fetch(Side side, base::Offset from) {
+rt::Task<ClientResult<client::LogPiece>> PartitionVerifier::fetch(Side side, base::Offset from,
+                                                                  bool with_expiry) {
   if (side == Side::kCopy) {
     client::PieceWanted wanted{.partition = partition_,
                                .topic_id = told_.topic_id,
@@ -126,6 +133,7 @@ rt::Task<ClientResult<client::LogPiece>> PartitionVerifier::fetch(Side side, bas
   request.topic = partition_.topic;
   request.partition = partition_.partition;
   request.offset = from;
+  request.with_expiry = with_expiry;
   told_ = CO_TRY(co_await client::read_source(cluster_, std::move(request)));
   client::LogPiece piece{.start = told_.start,
                          .end = told_.end,
@@ -135,6 +143,53 @@ rt::Task<ClientResult<client::LogPiece>> PartitionVerifier::fetch(Side side, bas
         {.producer_id = aborted.producer_id, .first_offset = aborted.first_offset});
   }
   co_return piece;
+}
+
+rt::Task<ClientResult<client::LogPiece>> PartitionVerifier::fetch_all_of_copy(base::Offset from) {
+  client::PieceWanted wanted{.partition = partition_, .topic_id = told_.topic_id, .from = from};
+  co_return co_await client::fetch_piece(cluster_, std::move(wanted));
+}
+
+rt::Task<ClientResult<bool>> PartitionVerifier::copy_holds(std::int64_t bytes) {
+  base::Instant deadline = cluster_->default_deadline();
+  for (base::Offset from(0); bytes > 0;) {
+    const client::LogPiece piece = CO_TRY(co_await fetch_all_of_copy(from));
+    if (std::max(from, piece.start) >= piece.end) co_return false;
+    const links::Batches batches = links::whole_batches(piece.records).value_or(links::Batches());
+    if (batches.empty()) {
+      if (co_await cluster_->pause(kEmptyFetchPause, deadline)) continue;
+      co_return false;
+    }
+    for (const record::BatchView& batch : batches)
+      bytes -= static_cast<std::int64_t>(batch.stored().size());
+    from = batches.back().header().next_offset();
+    deadline = cluster_->default_deadline();
+  }
+  co_return true;
+}
+
+rt::Task<ClientResult<Outcome>> PartitionVerifier::judge_dropped(Outcome outcome) {
+  const Dropped& dropped = outcome.dropped;
+  if (outcome.difference || dropped.records == 0 ||
+      base::planted(base::PlantedBug::kTrimTakenForExpiry)) {
+    co_return outcome;
+  }
+  // Records expire on both sides during the comparison, so the limits are asked for afterwards.
+  const base::Offset start = CO_TRY(co_await fetch(Side::kSource, kPastAllRecords, true)).start;
+  if (dropped.last < start || dropped.newest < told_.expired_before) co_return outcome;
+  // retention.bytes leaves at least that many bytes.
+  if (const std::int64_t limit = told_.retention_bytes; limit >= 0) {
+    const bool is_full = CO_TRY(co_await copy_holds(limit));
+    if (is_full) co_return outcome;
+  }
+  outcome.difference = {
+      .source_offset = dropped.first,
+      .what = "The copy lacks " + base::counted(dropped.records, "record") +
+              " that the source has. Retention in this cluster does not explain that, or a hold "
+              "or a minimum protects them. " +
+              (told_.merged ? "Keep the source's topic while you need them."
+                            : "Delete the mirror to have it copied again.")};
+  co_return outcome;
 }
 
 rt::Task<ClientResult<std::vector<Digest>>> PartitionVerifier::read_on(Reading* reading) {
@@ -190,6 +245,7 @@ rt::Task<ClientResult<Outcome>> PartitionVerifier::compare_logs(std::vector<Dige
 }
 
 rt::Task<ClientResult<Outcome>> PartitionVerifier::compare_unions(std::vector<Digest> first,
+                                                                  base::Offset copied,
                                                                   const TopicInLinks* links) {
   UnionTerms terms{.source_origin = told_.source_origin, .own_origin = told_.own_origin};
   for (const auto& origin : told_.origins) {
@@ -199,6 +255,8 @@ rt::Task<ClientResult<Outcome>> PartitionVerifier::compare_unions(std::vector<Di
   if (told_.retention_ms >= 0)
     terms.expired_before = cluster_->loop().wall_now() - told_.retention_ms;
   terms.copy_end = CO_TRY(co_await fetch(Side::kCopy, kPastAllRecords)).end;
+  terms.copied = copied;
+  terms.copy_hides = CO_TRY(co_await fetch_all_of_copy(kPastAllRecords)).end > terms.copy_end;
   terms.source_end = CO_TRY(co_await fetch(Side::kSource, kPastAllRecords)).end;
   UnionComparison logs(terms);
   logs.add(Side::kSource, std::exchange(first, {}), source_.read);
@@ -242,8 +300,11 @@ rt::Task<ClientResult<Outcome>> PartitionVerifier::compare(base::Offset copied,
                                                            const TopicInLinks* links) {
   std::vector<Digest> first = CO_TRY(co_await read_on(&source_));
   if (is_left_out()) co_return Outcome();
-  if (told_.merged && !told_.compacted) co_return co_await compare_unions(std::move(first), links);
   Outcome outcome;
+  if (told_.merged && !told_.compacted) {
+    outcome = CO_TRY(co_await compare_unions(std::move(first), copied, links));
+    co_return co_await judge_dropped(std::move(outcome));
+  }
   if (told_.compacted) {
     outcome = CO_TRY(co_await compare_tables(std::move(first), copied));
   } else {
@@ -255,6 +316,7 @@ rt::Task<ClientResult<Outcome>> PartitionVerifier::compare(base::Offset copied,
                                " differ, and its leader has not told how far the link has copied. "
                                "Try again.");
   }
+  outcome = CO_TRY(co_await judge_dropped(std::move(outcome)));
   if (!told_.merged) copied = copy_.end;
   if (outcome.difference || copied <= source_.end) co_return outcome;
   // The source was read first, and may have grown since.
@@ -325,7 +387,7 @@ rt::Task<TopicVerdict> verify_topic(client::Cluster* cluster, std::string link,
     verdict.outcome.compared += outcome->compared;
     verdict.outcome.behind += outcome->behind;
     verdict.outcome.deleted += outcome->deleted;
-    if (outcome->deleted > 0 && !told.merged && verifier.begins_later()) {
+    if (outcome->dropped.records > 0 && !told.merged && !outcome->difference) {
       verdict.why = "The copy lacks the source's oldest records. The link does not copy them.";
     }
     verdict.outcome.newer_here += outcome->newer_here;

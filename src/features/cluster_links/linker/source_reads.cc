@@ -5,6 +5,8 @@
 #include <map>
 #include <utility>
 
+#include "base/result.h"
+#include "client/settings_admin.h"
 #include "config/memory_budget.h"
 #include "links/batches.h"
 #include "links/merge_history.h"
@@ -65,6 +67,26 @@ std::vector<wire::ReadSourceResponse::Origin> origins_of(const links::LocalTopic
   return all;
 }
 
+rt::Task<client::ClientResult<config::Protection>> ask_protection(client::Cluster* source,
+                                                                  std::string topic) {
+  client::SettingsAdmin admin(*source);
+  const auto told = CO_TRY(co_await admin.describe_one(client::ConfigResource::kTopic, topic));
+  config::Values settings;
+  for (const auto& entry : told.configs) {
+    if (entry.value && config::is_protection_key(entry.name)) settings[entry.name] = *entry.value;
+  }
+  co_return config::protection_of(settings);
+}
+
+// `own` has this cluster's protection in its limits already.
+void tell_expiry(wire::ReadSourceResponse& response, const config::TopicConfig& own,
+                 const config::Protection& at_source, base::Timestamp now) {
+  if (!own.cleanup_delete) return;
+  const std::int64_t age = at_source.retention_ms(own.retention_time.count());
+  if (age >= 0 && age < now.value()) response.expired_before = now - age;
+  response.retention_bytes = at_source.retention_bytes(own.retention_bytes);
+}
+
 }  // namespace
 
 rt::Task<wire::ReadSourceResponse> SourceReads::read(wire::ReadSourceRequest request) {
@@ -101,10 +123,15 @@ rt::Task<wire::ReadSourceResponse> SourceReads::read(wire::ReadSourceRequest req
       .from = request.offset,
       .committed = response.compacted || response.merged,
       .bytes_max = static_cast<std::int32_t>(std::clamp(share, kReadBytesMin, kReadBytesMax))};
-  auto piece = co_await fetch(*link, std::move(wanted));
+  config::Protection at_source;
+  auto piece = co_await fetch(*link, std::move(wanted), request.with_expiry ? &at_source : nullptr);
   if (!piece) {
     co_return refused_read(wire::ErrorCode::kInvalidRequest,
                            "The source cannot be read: " + piece.error().message);
+  }
+  if (request.with_expiry) {
+    tell_expiry(response, *local_cluster_->broker().publisher().topic_config(topic->topic()),
+                at_source, local_cluster_->loop().wall_now());
   }
   response.source_partitions = static_cast<std::int32_t>(piece->partitions);
   response.start = piece->start;
@@ -117,8 +144,8 @@ rt::Task<wire::ReadSourceResponse> SourceReads::read(wire::ReadSourceRequest req
   co_return response;
 }
 
-rt::Task<client::ClientResult<client::LogPiece>> SourceReads::fetch(links::LinkSpec link,
-                                                                    client::PieceWanted wanted) {
+rt::Task<client::ClientResult<client::LogPiece>> SourceReads::fetch(
+    links::LinkSpec link, client::PieceWanted wanted, config::Protection* protection) {
   const rt::Mutex::Guard turn = co_await turn_.lock();
   if (link != link_) co_await close();
   if (source_ == nullptr) {
@@ -134,6 +161,8 @@ rt::Task<client::ClientResult<client::LogPiece>> SourceReads::fetch(links::LinkS
   if (wanted.partition.partition.value() == 0 && wanted.from == base::Offset(0)) {
     source->mark_stale(wanted.partition.topic);
   }
+  if (protection != nullptr)
+    *protection = CO_TRY(co_await ask_protection(source.get(), wanted.partition.topic.value()));
   auto piece = co_await client::fetch_piece(source.get(), std::move(wanted));
   used_at_ = local_cluster_->loop().now();
   co_return piece;

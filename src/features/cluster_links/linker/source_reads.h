@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "client/log_piece.h"
+#include "config/protection.h"
 #include "linker/local_cluster.h"
 #include "rt/sync.h"
 #include "wire/read_source_request.h"
@@ -22,8 +23,10 @@ class SourceReads {
   rt::Task<> stop();
 
  private:
+  // Also asks for the protection of the source's topic, unless `protection` is null.
   rt::Task<client::ClientResult<client::LogPiece>> fetch(links::LinkSpec link,
-                                                         client::PieceWanted wanted);
+                                                         client::PieceWanted wanted,
+                                                         config::Protection* protection);
   rt::Task<> close_when_idle();
   rt::Task<> close();
 
