@@ -21,8 +21,13 @@ constexpr std::array<NotedKey, 2> kNotedKeys = {
 void raise_protection(Change& change, const config::Values& own, const config::Values& theirs) {
   for (const auto& [key, value] : config::missing_protection(own, theirs)) {
     set(change, key, value);
-    // An operator may have raised it further since.
-    if (!change.topic_id.is_zero()) expect_setting(change, key, config::text_at(own, key));
+    if (change.topic_id.is_zero()) continue;
+    // An operator may have raised it further since, or have locked the minimum.
+    expect_setting(change, key, config::text_at(own, key));
+    if (key == config::kMinRetentionKey) {
+      expect_setting(change, config::kRetentionLockKey,
+                     config::text_at(own, config::kRetentionLockKey));
+    }
   }
 }
 

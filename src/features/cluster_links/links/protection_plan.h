@@ -1,5 +1,6 @@
-// Passes a topic's protection on to its copies. A link only adds to it: an operator releases,
-// lowers and locks in each cluster. The code does no I/O and runs on any loop.
+// Passes a topic's protection on to its copies. A link only adds to it, and never changes a locked
+// minimum: an operator releases, lowers and locks in each cluster. The code does no I/O and runs on
+// any loop.
 #pragma once
 
 #include <string_view>

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/number_text.h"
+#include "base/planted.h"
 #include "config/protection_rules.h"
 #include "config/rack_settings.h"
 #include "config/table.h"
@@ -237,8 +238,11 @@ void take_settings(Change& change, TopicState& next, const Situation& situation,
   std::erase_if(kept, [&](const std::string& key) {
     return mirror == nullptr || !has_to_keep(situation, *mirror, source, key);
   });
+  // A lock would make the source's minimum final, also a mistyped one.
+  const bool locked = config::protection_of(stored).is_locked(situation.now) &&
+                      !base::planted(base::PlantedBug::kLinkRaisesLock);
   const auto follows = [&](std::string_view key) {
-    if (is_needed_by_lock(stored, key)) return false;
+    if (is_needed_by_lock(stored, key) || (locked && key == config::kMinRetentionKey)) return false;
     return key != kMinInSync && !lists_setting(own, key) && !lists_setting(kept, key);
   };
 
