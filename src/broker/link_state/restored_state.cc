@@ -33,6 +33,7 @@ void note_restore(config::Values& settings, const config::Values& old, const Res
   }
   next.history.spared = before.history.spared;
   next.history.lifted = before.history.lifted;
+  next.history.lifted_earlier = before.history.lifted_earlier;
   next.history.forgotten = before.history.forgotten;
   next.history.restored = std::move(lineage);
   Change change;

@@ -15,6 +15,7 @@ namespace moldau::links::texts {
 inline constexpr std::string_view kPromotionKey = "moldau.link.promotion";
 inline constexpr std::string_view kSparedKey = "moldau.link.spared";
 inline constexpr std::string_view kLiftedKey = "moldau.link.lifted";
+inline constexpr std::string_view kLiftedPrefix = "moldau.link.lifted.";
 inline constexpr std::string_view kForgottenKey = "moldau.link.forgotten";
 inline constexpr std::string_view kMovedToKey = "moldau.link.moved.to";
 inline constexpr std::string_view kOwnSettingsKey = "moldau.link.settings.own";

@@ -36,6 +36,7 @@ void for_each_field(Row row, States&... states) {
   row(texts::kMovedToKey, states.mirror.moved_to...);
   row(texts::kSparedKey, states.history.spared...);
   row(texts::kLiftedKey, states.history.lifted...);
+  row(texts::kLiftedPrefix, states.history.lifted_earlier...);
   row(texts::kForgottenKey, states.history.forgotten...);
   row(config::kLinkTermKey, states.history.term...);
   row(config::kLinkParentKey, states.history.parent...);

@@ -341,6 +341,8 @@ struct HistoryState {
   std::vector<std::string> spared;
   // The fence of the last switchover that `moldau link forget` has ended.
   std::optional<Fence> lifted;
+  // Those of earlier such switchovers, by the id of the mirror, which may take writes since.
+  Named<Fence> lifted_earlier;
   // The cluster id of the last mirror that `moldau link forget` has removed from
   // TopicState::readers.
   std::string forgotten;

@@ -142,11 +142,22 @@ rt::Task<std::string> LinkManager::find_topics(Round* round) {
     }
     round->topics.push_back(topic);
   }
+  if (missing.empty()) co_return "";
+  // A list of all topics also lacks those that the link may not see.
+  const auto named = co_await source_->refresh(std::vector(missing.begin(), missing.end()),
+                                               source_->default_deadline());
+  if (!named) co_return "The source does not respond: " + named.error().message;
   for (const base::TopicName& name : missing) {
     round->plans[name] = {.state = wire::link_word::kStopped,
                           .problem =
                               "The source has no topic of that name any more, or the link's "
                               "principal may not see it. The copy here stays until you delete it."};
+  }
+  for (const auto& topic : named->topics) {
+    if (topic.name && missing.contains(*topic.name) &&
+        topic.error_code == wire::ErrorCode::kUnknownTopicOrPartition) {
+      round->plans[*topic.name].source_deleted = true;
+    }
   }
   co_return "";
 }

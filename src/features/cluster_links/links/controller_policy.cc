@@ -78,8 +78,9 @@ std::optional<config::DeletionNote> note_of_deletion(const LocalTopic& topic) {
   note.term = lineage.last().id;
   // A restore that has left the writer before it alone does not speak for that writer.
   if (lineage.ends_as_copy()) return note;
-  // The term of that switchover counts as an earlier one, since this writer has gone on after it.
-  note.earlier_terms = revoked_term_of(topic.stored());
+  // The terms of those switchovers count as earlier ones, since this writer has gone on after them.
+  for (const std::string& term : revoked_terms_of(topic.stored()))
+    base::append_listed(note.earlier_terms, term, ",");
   for (std::size_t i = lineage.first_replaced(); i + 1 < lineage.terms().size(); ++i) {
     base::append_listed(note.earlier_terms, lineage.terms()[i].id, ",");
   }

@@ -421,6 +421,12 @@ CutScope CutScope::of(const metadata::Image& image, const LinkSpec& link,
     }
     scope.beginning[name] = std::move(cut);
   }
+  for (const auto& [name, planned] : plans) {
+    if (planned.state != words::kStopped || planned.source_deleted) continue;
+    const std::optional<LocalTopic> local = LocalTopic::find(image, name.view());
+    if (!local || local->link() != link.name || !config::is_copying(local->state())) continue;
+    if (!scope.wanted.contains(local->source_id())) scope.cut_off.insert(name.value());
+  }
   return scope;
 }
 
@@ -477,6 +483,13 @@ std::string AwaitedEnds::advance(const Situation& situation, const LinkSpec& lin
                                  const CutScope& scope, Ends& reached) {
   std::erase_if(reached, [&](const auto& one) { return !scope.wanted.contains(one.first); });
   const std::string wait = "The offsets of groups wait for ";
+  const auto for_stopped = [&](const std::string& name) {
+    return wait + name +
+           ", which has stopped. End the stop, or take it out of the link's --topics.";
+  };
+  const bool passes_stops = base::planted(base::PlantedBug::kStoppedMirrorPassed);
+  // No cut has the ends of such a topic.
+  if (!scope.cut_off.empty() && !passes_stops) return for_stopped(*scope.cut_off.begin());
   for (auto at = ends.begin(); at != ends.end(); at = ends.erase(at)) {
     auto& [id, needed] = *at;
     const auto name = scope.wanted.find(id);
@@ -486,10 +499,12 @@ std::string AwaitedEnds::advance(const Situation& situation, const LinkSpec& lin
     }
     const auto mirror = mirror_in_scope(*situation.image, link, name->second, id);
     if (!mirror) return wait + name->second + ", which is not a mirror yet.";
-    if (is_stopped_mirror(*situation.reports, scope, id, *mirror)) continue;
+    if (passes_stops && is_stopped_mirror(*situation.reports, scope, id, *mirror)) continue;
     for (std::size_t i = 0; i < needed.size(); ++i) {
       const auto* report = i < mirror->partitions() ? situation.reports->of(*mirror, i) : nullptr;
       const PullReport* pull = pull_of(report, link.name);
+      // A source that has lost records may have other ones below the same end.
+      if (pull != nullptr && pull->stopped) return for_stopped(name->second);
       // A partition without a leader keeps the end that it has last told.
       if (needed[i] == base::kNoOffset && pull != nullptr) needed[i] = pull->source_end;
       if (needed[i] <= (report == nullptr ? offset_at(reached[id], i) : report->high_watermark))

@@ -56,6 +56,9 @@ struct CutScope {
   TopicCuts beginning;
   // The topics in `wanted` whose state is stopped or refused.
   std::set<base::TopicId> halted;
+  // The stopped mirrors that are not in `wanted`, although the source may have a topic of their
+  // name: it hides the topic from the link, or has created it again.
+  std::set<std::string> cut_off;
   // The start of the round in which the source's topics were listed.
   base::Instant listed;
 
@@ -87,9 +90,9 @@ struct CutProgress {
 
 // The end offsets that the mirrors must reach before the link copies group offsets that were
 // committed outside of transactions. Such a group may have written its output to any topic, so all
-// mirrors must reach the end offsets of a SourceCut that was taken after the commit. That is
-// stricter than the condition for storing that cut, which needs only the records that transactions
-// depend on.
+// mirrors must reach the end offsets of a SourceCut that was taken after the commit, also those
+// that have stopped. That is stricter than the condition for storing that cut, which needs only the
+// records that transactions depend on.
 struct AwaitedEnds {
   // End offsets by the source's topic id.
   using Ends = std::map<base::TopicId, Offsets>;

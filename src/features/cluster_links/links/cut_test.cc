@@ -6,6 +6,7 @@
 #include "links/unreadable.h"
 #include "metadata/delta.h"
 #include "record/control.h"
+#include "wire/link_commands.h"
 
 namespace moldau::links {
 namespace {
@@ -68,6 +69,7 @@ class StoredCuts : public testing::Test {
                                                 .source_end = base::Offset(7),
                                                 .compacted_upto = compacted_upto_}},
                                      .commits_end = base::Offset(name[0] == 'a' ? end : 0)});
+      response.partitions.back().pulls.front().stopped = pulls_stopped_;
     }
     Reports reports;
     reports.add(response);
@@ -95,6 +97,7 @@ class StoredCuts : public testing::Test {
   metadata::Delta delta_{metadata::Image()};
   LinkSpec link_{.name = "eu"};
   base::Offset compacted_upto_{0};
+  bool pulls_stopped_ = false;
   CutScope scope_;
   TopicCuts cuts_;
   AwaitedEnds::Ends reached_;
@@ -237,9 +240,27 @@ TEST_F(StoredCuts, OffsetsWaitForEachMirrorThatCanLackTheirOutput) {
   ends.lower_to(AwaitedEnds::of(pending_.back()));
   EXPECT_FALSE(offsets_wait(ends, 5, 5));
   scope_.halted = {id(2, "b")};
-  EXPECT_FALSE(offsets_wait(ends, 5, 0));
+  EXPECT_TRUE(offsets_wait(ends, 5, 0));
+  EXPECT_FALSE(offsets_wait(ends, 5, 5));
+  pulls_stopped_ = true;
+  EXPECT_TRUE(offsets_wait(ends, 5, 5)) << "the source may have other records at those offsets";
+  pulls_stopped_ = false;
   ends.ends[id(2, "c")] = {base::Offset(1)};
   EXPECT_TRUE(offsets_wait(ends, 5, 5));
+}
+
+TEST_F(StoredCuts, OffsetsWaitForAStoppedMirrorUnlessItsSourceIsDeleted) {
+  source_cuts_at(10);
+  pending_.back().topics.erase(id(2, "b"));
+  const AwaitedEnds ends = AwaitedEnds::of(pending_.back());
+  const auto wait_beside = [&](Plan of_b) {
+    const std::vector<SourceTopic> topics{{.name = base::TopicName("a"), .id = id(2, "a")}};
+    scope_ = CutScope::of(delta_.image(), link_, topics, {{base::TopicName("b"), std::move(of_b)}});
+    return offsets_wait(ends, 10, 10);
+  };
+  EXPECT_TRUE(wait_beside({.state = wire::link_word::kStopped}));
+  EXPECT_FALSE(wait_beside({.state = wire::link_word::kStopped, .source_deleted = true}));
+  EXPECT_FALSE(wait_beside({.state = wire::link_word::kRefused})) << "it has left the pattern";
 }
 
 TEST_F(StoredCuts, AMirrorThatTheSourceLeavesOutKeepsItsCutOnlyInAFailover) {

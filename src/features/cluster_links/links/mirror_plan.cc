@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/number_text.h"
+#include "base/planted.h"
 #include "config/link_filling.h"
 #include "links/epoch_plan.h"
 #include "links/filling_plan.h"
@@ -185,17 +186,15 @@ Plan compare_with_writer(const Situation& situation, const LinkSpec& link, const
   const PromotionHistory own = promotion_history_of(situation, local);
   const PromotionHistory theirs = promotion_history_of(source);
   const Verdict verdict = verdict_for(situation, link, own, theirs);
-  const auto only_one_is_revoked_by = [&](const TopicState& state) {
-    return comes_from_revoked(state, own) != comes_from_revoked(state, theirs);
-  };
-  if (only_one_is_revoked_by(local.stored()) || only_one_is_revoked_by(source.state)) {
+  if (differ_in_revoked(local.stored(), own, theirs) ||
+      differ_in_revoked(source.state, own, theirs)) {
     return two_writers(
         "moldau link forget has lifted the fence of a switchover that had all records already. In "
         "the cluster that clients do not use, keep the topic with moldau topic fork, delete it, "
         "and run moldau link undelete unless it comes back as a mirror.");
   }
   const bool undecided =
-      verdict.by == Succession::kCopied ||
+      (verdict.by == Succession::kCopied && !base::planted(base::PlantedBug::kWriterFollowsCopy)) ||
       (verdict.by == Succession::kTakenOver && verdict.action == Action::kRefuse);
   if (undecided &&
       (verdict.action != Action::kStandBy || source.state.kind() == LinkState::kOpen)) {
@@ -350,9 +349,12 @@ std::optional<Plan> compare_with_mirror(const Situation& situation, const LinkSp
             failover_of(local));
   }
   if (!same_topic && verdict.action == Action::kStandBy) {
-    return mirror_ends_in(wire::link_word::kStopped,
-                          "The mirror has the topic of a later writer than the source knows of. It "
-                          "goes on when the source has failed back to that writer.");
+    return mirror_ends_in(
+        wire::link_word::kStopped,
+        "The mirror has the topic of a later writer than the source knows of. It "
+        "goes on when the source has failed back to that writer. If the source "
+        "stays the writer, delete the mirror to copy it afresh, or keep it with: " +
+            failover_of(local));
   }
   // A source that is failing back still has its tail.
   if (!is_at_rest(source)) {

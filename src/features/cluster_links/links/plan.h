@@ -97,6 +97,8 @@ struct Plan {
   // True if a switchover's mirror has all records. The change may be applied once the groups'
   // offsets are copied.
   bool drained = false;
+  // True if the source says that it has no topic of this name, and does not only hide one.
+  bool source_deleted = false;
 };
 
 // --- mirror_plan.cc
@@ -216,14 +218,13 @@ void fill_visit_response(const LocalTopic& topic, const Reports& reports,
 // Reports whether `moldau link forget`, run in the source cluster, has cancelled the switchover
 // that `attempt` identifies. `source` is the state of the source topic.
 [[nodiscard]] bool is_revoked(const TopicState& source, const Fence& attempt);
-// If `moldau link forget` has cancelled a switchover away from the topic `source`, returns the id
-// that the last such switchover would have given its term, the period in which the promoted mirror
-// is written. Otherwise it returns an empty string.
-[[nodiscard]] std::string revoked_term_of(const TopicState& source);
-// Reports whether the promotion history `lineage` contains revoked_term_of(source), so that a
-// mirror was promoted by a switchover that the source has cancelled. That happens if the mirror had
-// already stopped copying (the phase Sealing) at the time of the cancellation.
-[[nodiscard]] bool comes_from_revoked(const TopicState& source, const PromotionHistory& lineage);
+// For each switchover away from the topic `source` that `moldau link forget` has cancelled, returns
+// the id that it would have given its term, the period in which the promoted mirror is written.
+[[nodiscard]] std::vector<std::string> revoked_terms_of(const TopicState& source);
+// Reports whether only one of two promotion histories contains one of revoked_terms_of(source). A
+// cancelled switchover promotes its mirror if that had already stopped copying (the phase Sealing).
+[[nodiscard]] bool differ_in_revoked(const TopicState& source, const PromotionHistory& one,
+                                     const PromotionHistory& other);
 // Returns the change for `moldau link forget`. It removes the cluster from those that copy the
 // topic and from those that are merged into it. If the topic rejects writes in favour of that
 // cluster's mirror, it becomes writable again. Returns std::nullopt if the topic's state does not

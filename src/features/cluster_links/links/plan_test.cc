@@ -287,6 +287,11 @@ TEST_F(LinkPlan, AWriterGivesWayNeitherToACopyNorToARevokedSwitchover) {
   set_at_source(texts::kSparedKey, "");
   put(texts::kLiftedKey, texts::print(Fence{"us", source_.id, 3 - kStepsOfSwitchover}));
   EXPECT_FALSE(gives_way());
+  EXPECT_EQ(visit("ap", -4), "");
+  EXPECT_EQ(visit("ap", 5), "");
+  store(plan_forgetting(local(), "ap").value_or(Change()));
+  ASSERT_EQ(revoked_terms_of(local().stored()).size(), 2U);
+  EXPECT_FALSE(gives_way()) << "a second revoked switchover does not make the first one valid";
 }
 
 TEST_F(LinkPlan, ACopyRefusesOnlyALinkThatDoesNotKnowSparedTerms) {

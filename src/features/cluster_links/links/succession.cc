@@ -81,6 +81,7 @@ void take_promotion_history(TopicState& next, const Situation& situation, const 
   if (local != nullptr) lineage = lineage.completed_by(promotion_history_of(situation, *local));
   lineage.store(next);
   next.history.lifted = source.state.history.lifted;
+  next.history.lifted_earlier = source.state.history.lifted_earlier;
   next.history.forked_ids = source.state.history.forked_ids;
   next.history.forked_peers = source.state.history.forked_peers;
   if (!source.state.history.forked_at.empty())

@@ -15,6 +15,8 @@
 namespace moldau::links {
 namespace {
 
+constexpr std::size_t kLiftedEarlierMax = 32;
+
 using VisitPlanned = std::expected<std::optional<Change>, std::string>;
 
 Reader reader_of(const Visitor& visitor) {
@@ -78,9 +80,7 @@ std::optional<Change> fence_if_replaced(const LocalTopic& topic, const Visitor& 
   }
   const std::optional<PromotionHistory> theirs = PromotionHistory::parse(asked.lineage);
   const PromotionHistory own = PromotionHistory::of(topic.id(), topic.stored(), "");
-  if (!theirs ||
-      comes_from_revoked(topic.stored(), *theirs) != comes_from_revoked(topic.stored(), own))
-    return std::nullopt;
+  if (!theirs || differ_in_revoked(topic.stored(), own, *theirs)) return std::nullopt;
   const Verdict verdict = verdict_on(own, *theirs);
   if (verdict.action != Verdict::Action::kFailBack || verdict.by == Succession::kCopied) {
     return std::nullopt;
@@ -178,15 +178,23 @@ bool is_revoked(const TopicState& source, const Fence& attempt) {
          (lifted && lifted->copy_id == attempt.copy_id && lifted->attempt >= attempt.attempt);
 }
 
-std::string revoked_term_of(const TopicState& source) {
-  const std::optional<Fence>& lifted = source.history.lifted;
-  if (!lifted || lifted->attempt >= INT64_MAX - kStepsOfSwitchover) return {};
-  return lifted->copy_id.to_string() + "/" + std::to_string(lifted->attempt + kStepsOfSwitchover);
+std::vector<std::string> revoked_terms_of(const TopicState& source) {
+  std::vector<std::string> terms;
+  const auto add = [&](const Fence& lifted) {
+    if (lifted.attempt >= INT64_MAX - kStepsOfSwitchover) return;
+    terms.push_back(lifted.copy_id.to_string() + "/" +
+                    std::to_string(lifted.attempt + kStepsOfSwitchover));
+  };
+  if (source.history.lifted) add(*source.history.lifted);
+  for (const auto& [id, lifted] : source.history.lifted_earlier) add(lifted);
+  return terms;
 }
 
-bool comes_from_revoked(const TopicState& source, const PromotionHistory& lineage) {
-  const std::string term = revoked_term_of(source);
-  return !term.empty() && lineage.place_of(term);
+bool differ_in_revoked(const TopicState& source, const PromotionHistory& one,
+                       const PromotionHistory& other) {
+  return std::ranges::any_of(revoked_terms_of(source), [&](const std::string& term) {
+    return one.place_of(term).has_value() != other.place_of(term).has_value();
+  });
 }
 
 std::optional<Change> plan_forgetting(const LocalTopic& topic, std::string_view cluster_id) {
@@ -200,7 +208,13 @@ std::optional<Change> plan_forgetting(const LocalTopic& topic, std::string_view 
   // back.
   if (lifts && fenced->by.attempt > 0 && fenced->by.attempt < INT64_MAX && reader &&
       !reader.mapped().merges) {
-    next.history.lifted = fenced->by;
+    // A mirror that has tried again was not promoted by its earlier attempt.
+    const std::optional<Fence> earlier = std::exchange(next.history.lifted, fenced->by);
+    if (earlier && earlier->copy_id != fenced->by.copy_id) {
+      Named<Fence>& all = next.history.lifted_earlier;
+      if (all.size() >= kLiftedEarlierMax) all.erase(all.begin());
+      all[earlier->copy_id.to_string()] = *earlier;
+    }
   }
   std::erase_if(next.merge.peers,
                 [&](const auto& peer) { return peer.second.cluster_id == cluster_id; });
