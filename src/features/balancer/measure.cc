@@ -1,6 +1,7 @@
 #include "balancer/measure.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,7 @@ constexpr base::Duration kMetadataPatience = std::chrono::seconds(1);
 struct LoopFiles {
   Usage::Sizes replicas;
   std::vector<std::string> awaiting_deletion;
+  std::set<base::TopicIdPartition> asking;
 };
 
 rt::Task<LoopFiles> files_of_loop(broker::ApiContext* shard) {
@@ -29,8 +31,11 @@ rt::Task<LoopFiles> files_of_loop(broker::ApiContext* shard) {
   for (const storage::LogSize& log : sizes) {
     if (log.is_future) continue;
     if (const metadata::Topic* topic = image->topic(log.partition.topic.view())) {
-      files.replicas.emplace_back(base::TopicIdPartition{topic->id, log.partition.partition},
-                                  log.bytes);
+      const base::TopicIdPartition id{topic->id, log.partition.partition};
+      files.replicas.emplace_back(id, log.bytes);
+      const broker::Partition* partition = shard->partitions().find(id);
+      const storage::Log* open = partition == nullptr ? nullptr : partition->log();
+      if (open != nullptr && !open->wanted().empty()) files.asking.insert(id);
     }
   }
   co_return files;
@@ -81,8 +86,10 @@ rt::Task<std::optional<Usage>> measure_usage(broker::BrokerServices* node, Usage
     LoopFiles files = co_await rt::call(loop, shard.loop(), files_of_loop(&shard));
     std::ranges::move(files.replicas, std::back_inserter(all.replicas));
     std::ranges::move(files.awaiting_deletion, std::back_inserter(all.awaiting_deletion));
+    all.asking.merge(files.asking);
   }
-  Usage usage{.request_id = request.id, .all_online = true};
+  while (all.asking.size() > kReportedReplicasMax) all.asking.erase(all.asking.begin());
+  Usage usage{.request_id = request.id, .all_online = true, .asking = std::move(all.asking)};
   usage.set_replicas(std::move(all.replicas));
   for (const std::string& path : node->config().log.dirs) {
     const storage::DataDirectory* directory = node->storage().working_directory(path);

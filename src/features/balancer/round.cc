@@ -133,6 +133,10 @@ void add_partitions(const Facts& facts, const metadata::Topic& topic,
         placed.dead.push_back(broker);
       }
     }
+    placed.lacks_records = std::ranges::any_of(partition.isr, [&](base::BrokerId broker) {
+      const Usage* usage = report_of(facts, broker);
+      return usage != nullptr && usage->asking.contains({topic.id, index});
+    });
     add_sizes(facts, {topic.id, index}, placed);
     placement.partitions.push_back(std::move(placed));
   }

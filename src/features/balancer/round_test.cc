@@ -106,6 +106,17 @@ TEST_F(BalancerRound, AHealthyClusterHasNoStepAndNoObstacle) {
   EXPECT_EQ(round.status, wire::BalanceStatus());
 }
 
+TEST_F(BalancerRound, ADeadReplicaThatMayHaveTheLastCopyOfDamagedRecordsStays) {
+  lose_third();
+  Usage usage = *facts.reports.at(BrokerId(1));
+  usage.asking.insert({topic, base::PartitionIndex(0)});
+  facts.reports[BrokerId(1)] =
+      std::make_shared<const Usage>(usage_in(usage_tags(usage)).value_or(Usage()));
+  expect_blocked("may have the last copy");
+  report(1, 0, 10);
+  EXPECT_EQ(steps_after(), replaced);
+}
+
 TEST_F(BalancerRound, OnlyAnUnbrokenDowntimeMakesABrokerDead) {
   lose_third();
   EXPECT_EQ(steps_after(14min), Texts());

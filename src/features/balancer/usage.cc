@@ -40,9 +40,13 @@ wire::UnknownTags usage_tags(const Usage& usage) {
   for (const auto& [id, bytes] : usage.largest) {
     body.replicas.push_back({.topic_id = id.topic_id, .partition = id.partition, .bytes = bytes});
   }
+  wire::AskingBody asking;
+  for (const auto& [topic_id, partition] : usage.asking)
+    asking.replicas.push_back({topic_id, partition});
   return {wire::usage_body_tag(body),
           wire::directories_body_tag(
-              {.all_online = usage.all_online, .mean_other_bytes = usage.mean_other_bytes})};
+              {.all_online = usage.all_online, .mean_other_bytes = usage.mean_other_bytes}),
+          wire::asking_body_tag(asking)};
 }
 
 std::optional<Usage> usage_in(const wire::UnknownTags& tags) {
@@ -62,6 +66,10 @@ std::optional<Usage> usage_in(const wire::UnknownTags& tags) {
   if (const auto directories = wire::directories_body_in(tags)) {
     usage.all_online = directories->all_online;
     usage.mean_other_bytes = clamped(directories->mean_other_bytes);
+  }
+  const wire::AskingBody asking = wire::asking_body_in(tags).value_or(wire::AskingBody());
+  for (const auto& [topic_id, partition] : asking.replicas) {
+    usage.asking.insert({topic_id, partition});
   }
   return usage;
 }

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -44,6 +45,9 @@ struct Usage {
   bool all_online = false;
   // The mean size of the replicas that are not in `largest`.
   std::int64_t mean_other_bytes = 0;
+  // The replicas that still ask the others for records which damage has taken, at most
+  // kReportedReplicasMax.
+  std::set<base::TopicIdPartition> asking = {};
 
   void set_replicas(Sizes sizes);
 

@@ -68,6 +68,8 @@ struct PlacedPartition {
   std::vector<int> disks{};
   // A size that does not rise and fall with each segment, if one is known.
   std::optional<std::int64_t> steady_bytes{};
+  // True if the ISR has lost records to damage, and a replica that has not responded may have them.
+  bool lacks_records = false;
 
   // Returns the size by which the brokers' bytes are evened out.
   [[nodiscard]] std::int64_t weight() const { return steady_bytes.value_or(bytes); }

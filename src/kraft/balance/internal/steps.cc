@@ -80,6 +80,10 @@ Wording cause_text(Reason goal, Cause cause) {
     case Cause::kExcluded:
       return {"the topic of {0} is left out of balancing",
               "move it by hand, or take it out of moldau.balance.exclude.topics"};
+    case Cause::kLacksRecords:
+      return {
+          "damage has taken records from {0}, and a replica that is down may have the last copy",
+          "start its brokers; to give those records up, run: moldau cluster drain {1} --execute"};
     case Cause::kNoBroker:
       return {"every broker that may hold {0} has a replica of it", no_place};
     case Cause::kTargetDead:
@@ -120,6 +124,7 @@ Cause check_source(const Draft& draft, const Part& part, Reason goal) {
   if (part.topic->rules->excluded) return Cause::kExcluded;
   if (given.leader == base::kNoBroker) return Cause::kCannotCommit;
   if (draft.settings().automatic) {
+    if (given.lacks_records) return Cause::kLacksRecords;
     if (!given.can_commit) return Cause::kCannotCommit;
     if (goal > Reason::kDisk && given.isr.size() < given.replicas.size()) return Cause::kMoving;
   }

@@ -16,6 +16,7 @@ enum class Cause : std::uint8_t {
   kUncleanCancel,
   kNoReplica,
   kExcluded,
+  kLacksRecords,
   kNoBroker,
   kTargetDead,
   kSpread,
