@@ -23,7 +23,7 @@ def take_cut(node, pattern, known=0, groups=".*"):
 
 
 class Transactions:
-    """A transactional producer, which writes to partition 0."""
+    """A transactional producer, which writes to partition 0 unless it is told another."""
 
     def __init__(self, cluster, name):
         self.cluster, self.sequences = cluster, collections.Counter()
@@ -45,16 +45,18 @@ class Transactions:
         found = self.insist(self.cluster[1], "FindCoordinator", 3, key=key, key_type=kind)
         return self.cluster[found["node_id"]]
 
-    def add(self, topic):
-        self.insist(self.coordinator, "AddPartitionsToTxn", 3, name=topic, **{
+    def add(self, topic, partition=0):
+        self.insist(self.coordinator, "AddPartitionsToTxn", 3, name=topic, partitions=[partition], **{
             f"v3_and_below_{key}": each for key, each in self.producer.items()})
 
-    def send(self, topic, value):
-        self.add(topic)
+    def send(self, topic, value, partition=0):
+        self.add(topic, partition)
         records = batch(value.encode(), transactional=True, producer=(
-            self.producer["producer_id"], self.producer["producer_epoch"], self.sequences[topic]))
-        self.insist(self.cluster.leader(topic), "Produce", 9, acks=-1, name=topic, records=records)
-        self.sequences[topic] += 1
+            self.producer["producer_id"], self.producer["producer_epoch"],
+            self.sequences[topic, partition]))
+        self.insist(self.cluster.leader(topic, partition), "Produce", 9, acks=-1, name=topic,
+                    index=partition, records=records)
+        self.sequences[topic, partition] += 1
 
     def send_offset(self, group, topic, offset):
         node = self.find(group, 0)

@@ -1,9 +1,11 @@
 """`moldau topic fork` on live clusters."""
 
+import collections
 import json
 import subprocess
 import time
 
+from tests.cluster.cut_wire import Transactions
 from tests.cluster.test_lookup import (
     COMPACTED, LOOKUP, QUICK_CLEANER, get, put, wait_for_compaction,
 )
@@ -101,6 +103,56 @@ def test_open_transactions_and_compaction(folder):
                               (("empty", "x", "--at", "?"), 2)):
             cluster.run("topic", "fork", *wrong, status=status)
         expect(not list(folder.glob("**/*-fork-*")), "staged files are left")
+
+
+def torn_transfers(cluster, topic):
+    counts = collections.Counter(line.split()[-1] for line in records(cluster, topic))
+    return {transfer: count for transfer, count in counts.items() if count != 10}
+
+
+def test_a_fork_of_a_busy_topic_has_whole_transactions(folder):
+    with Cluster(folder, 1, {**SETTINGS, "moldau.cores": 2, "transaction.state.log.min.isr": 1,
+                             "transaction.state.log.replication.factor": 1}) as cluster:
+        cluster.create_topic("ledger", 16)
+        entries = folder / "entries"
+        entries.write_text("".join(f"{n}:{n // 10}\n" for n in range(200_000)))
+        with subprocess.Popen([MOLDAU, "produce", "ledger", entries, "-q", "-K", ":", "--rate",
+                               "1000", "--transactional-id", "teller", "--commit-every", "10",
+                               "-b", cluster.bootstrap]) as teller:
+            try:
+                cluster.wait("some transfers", lambda: records(cluster, "ledger"))
+                for number in range(12):
+                    at = ("--at", f"@{int(time.time() * 1000) - 20}") if number % 2 else ()
+                    expect(fork(cluster, "ledger", f"fork{number}", *at)["at_cut"], "no cut")
+                    torn = torn_transfers(cluster, f"fork{number}")
+                    expect(not torn, f"fork {number} has a part of the transfers {torn}")
+                expect(records(cluster, "fork10"), "the fork is empty")
+            finally:
+                teller.kill()
+
+
+def test_a_partition_that_ends_early_takes_its_transactions_out_of_the_others(folder):
+    with Cluster(folder, 1, {**SETTINGS, "transaction.state.log.min.isr": 1,
+                             "transaction.state.log.replication.factor": 1}) as cluster:
+        cluster.create_topic("ledger", 2)
+        teller = Transactions(cluster, "teller")  # It speaks the older protocol.
+
+        def transfer(name):
+            for partition in 0, 1:
+                teller.send("ledger", name, partition)
+            teller.end()
+            cluster.wait("its markers", lambda: sum(
+                line.endswith(name) for line in records(cluster, "ledger")) == 2)
+
+        transfer("first")
+        early = {"value": "early", "timestamp": int(time.time() * 1000) + 600_000}
+        cluster.run("produce", "ledger", "--partition", 1, "--json-lines", text=json.dumps(early))
+        transfer("second")
+        fork(cluster, "ledger", "then", "--at", f"@{int(time.time() * 1000) + 1}")
+        kept = [line.split()[-1] for line in records(cluster, "then")]
+        expect(kept == ["first", "first"], kept)
+        fork(cluster, "ledger", "now")
+        expect(len(records(cluster, "now")) == 5, records(cluster, "now"))
 
 
 @guards("crash")
