@@ -301,6 +301,8 @@ class Log {
   // Deletes segments that retention no longer wants, also those of a log that is not prepared, and
   // forgets idle producers. Returns how many segments. A log that follows deletes none.
   [[nodiscard]] rt::Task<Result<std::size_t>> apply_retention();
+  // How much longer than retention.ms the records below `end` stay. See retention_judge.h.
+  [[nodiscard]] rt::Task<base::Milliseconds64> retention_extension(base::Offset end) const;
   // Starts a new segment unless the active one is empty.
   [[nodiscard]] Result<void> roll();
   // Makes everything appended so far durable in its own files and moves the recovery point there.
@@ -378,7 +380,7 @@ class Log {
   [[nodiscard]] rt::Task<Result<std::optional<record::BatchHeader>>> header_at(base::Offset offset);
   [[nodiscard]] rt::Task<Result<std::optional<FoundOffset>>> look_in_tier(base::Timestamp timestamp,
                                                                           base::Offset upto);
-  [[nodiscard]] rt::Task<Result<base::Offset>> find_expired();
+  [[nodiscard]] rt::Task<Result<base::Offset>> find_expired(base::Milliseconds64 extension = {});
   [[nodiscard]] rt::Task<Result<internal::DirtyRange>> find_dirty();
 
   std::unique_ptr<internal::LogState> state_;

@@ -13,6 +13,7 @@
 #include "storage/internal/recovery/log_mending.h"
 #include "storage/internal/store_state.h"
 #include "storage/log.h"
+#include "storage/retention_judge.h"
 
 namespace moldau::storage {
 
@@ -162,7 +163,7 @@ bool copies_log_start(const internal::LogState& log) {
 
 // Where the first segment begins that retention keeps, by time, size and log start; the log start
 // when that is the oldest one. At most the high watermark.
-rt::Task<Result<base::Offset>> Log::find_expired() {
+rt::Task<Result<base::Offset>> Log::find_expired(base::Milliseconds64 extension) {
   internal::LogState& log = *state_;
   const rt::Loop& loop = *log.store->loop;
   const base::Timestamp now =
@@ -187,7 +188,8 @@ rt::Task<Result<base::Offset>> Log::find_expired() {
     const auto size = static_cast<std::int64_t>(segment->size);
     // Readers of committed records have had no chance yet. The size limit still guards the disk.
     const bool held = upper > held_for_cut().value_or(upper);
-    const bool too_old = !held && kept_ms >= 0 && now - newest_of(log, *segment) > kept_ms;
+    const bool too_old =
+        !held && kept_ms >= 0 && now - extension.count() - newest_of(log, *segment) > kept_ms;
     const bool too_much = excess >= 0 && excess - size >= 0;
     if (!too_old && !too_much && upper > log.log_start) {
       // One turned bit in a timestamp would keep this segment, and all behind it, for ever.
@@ -216,6 +218,12 @@ bool Log::may_have_expired() const {
          log.store->loop->time_bounds().earliest >= log.retention_due;
 }
 
+rt::Task<base::Milliseconds64> Log::retention_extension(base::Offset end) const {
+  const RetentionJudge* judge = state_->options->retention_judge;
+  if (judge == nullptr) co_return base::Milliseconds64(0);
+  co_return co_await judge->extension({state_->topic_id, state_->partition.partition}, end);
+}
+
 rt::Task<Result<std::size_t>> Log::apply_retention() {
   internal::LogState& log = *state_;
   const rt::TimeBounds time = log.store->loop->time_bounds();
@@ -238,7 +246,13 @@ rt::Task<Result<std::size_t>> Log::apply_retention() {
   const bool loaded_here = !log.prepared;
   CO_TRY(co_await load_unless_prepared());
   if (log.segments.empty()) co_return std::size_t{0};
-  const base::Offset expired = CO_TRY(co_await find_expired());
+  base::Offset expired = CO_TRY(co_await find_expired());
+  if (expired > log.log_start && log.options->retention_judge != nullptr) {
+    const base::Offset asked = expired;
+    const base::Milliseconds64 extension = co_await retention_extension(asked);
+    if (log.closing() || log.changing_past() || log.failed()) co_return std::size_t{0};
+    expired = std::min(asked, CO_TRY(co_await find_expired(extension)));
+  }
   if (log.closing() || log.changing_past() || log.failed()) co_return std::size_t{0};
   if (internal::is_offloaded(log) || copies_log_start(log)) co_return std::size_t{0};
   const Removal removal{.who = Remover::kRetention, .spared_age = log.options->protected_age};

@@ -14,6 +14,7 @@
 
 namespace moldau::storage {
 
+class RetentionJudge;
 class TombstoneJudge;
 
 // moldau.log.sync: what "durable" means for a log.
@@ -60,6 +61,7 @@ struct LogOptions {
   base::Offset cut_end{INT64_MAX};
   base::Offset cut_stable{0};
   RetentionPause retention_pause;  // a failover sends the jobs that read the log back to the cut
+  const RetentionJudge* retention_judge = nullptr;  // as tombstone_judge
   std::int64_t retention_bytes = -1;
   base::Milliseconds64 retention_time{604'800'000};
   base::Milliseconds64 file_delete_delay{60'000};

@@ -35,6 +35,11 @@ base::Milliseconds32 share_time(const Layers& broker, std::string_view key) {
   return base::Milliseconds32(share_number(broker, key));
 }
 
+std::optional<base::Milliseconds64> group_time(const Values& own, std::string_view key) {
+  const auto number = stored_share_value<std::int64_t>(Scope::kGroup, own, key).value_or(-1);
+  return number < 0 ? std::nullopt : std::optional(base::Milliseconds64(number));
+}
+
 // Of share.WHAT. The controller has checked it against its own bounds, which may not be these.
 std::int32_t bounded_share_number(const Layers& broker, const Values& own,
                                   const std::string& what) {
@@ -78,10 +83,6 @@ ShareGroupSettings resolve_share_group(const Layers& broker, const Values& own) 
   const auto flag = [&](std::string_view key) {
     return stored_share_value<bool>(Scope::kGroup, own, key);
   };
-  const auto time = [&](std::string_view key) {
-    const auto number = stored_share_value<std::int64_t>(Scope::kGroup, own, key).value_or(-1);
-    return number < 0 ? std::nullopt : std::optional(base::Milliseconds64(number));
-  };
   ShareGroupSettings settings;
   settings.lock_duration =
       base::Milliseconds64(bounded_share_number(broker, own, "record.lock.duration.ms"));
@@ -90,10 +91,11 @@ ShareGroupSettings resolve_share_group(const Layers& broker, const Values& own) 
   settings.offset_reset = offset_reset_of(text("share.auto.offset.reset"));
   settings.read_committed = text("share.isolation.level") == "read_committed";
   settings.renews = flag("share.renew.acknowledge.enable").value_or(true);
-  settings.backoff = time("moldau.share.backoff.ms").value_or(settings.backoff);
-  settings.backoff_max = time("moldau.share.backoff.max.ms").value_or(settings.backoff_max);
+  settings.backoff = group_time(own, "moldau.share.backoff.ms").value_or(settings.backoff);
+  settings.backoff_max = group_time(own, "moldau.share.backoff.max.ms")
+                             .value_or(std::max(settings.backoff_max, settings.backoff));
   settings.orders_by_key = text("moldau.share.order") == "key";
-  settings.delay = time("moldau.share.delay.ms");
+  settings.delay = share_delay_of(own);
   settings.dead_letter_topic = text(kDeadLetterTopicKey);
   settings.dead_letter_copies_record = flag(kDeadLetterCopyKey).value_or(false);
   settings.dead_letter_prefix =
@@ -103,6 +105,10 @@ ShareGroupSettings resolve_share_group(const Layers& broker, const Values& own) 
       internal::known_value(Scope::kBroker, kCreates, broker.get(kCreates).value_or("")) ==
       Value(true);
   return settings;
+}
+
+std::optional<base::Milliseconds64> share_delay_of(const Values& own) {
+  return group_time(own, "moldau.share.delay.ms");
 }
 
 std::int32_t resolve_share_sessions_max(const Layers& broker) {

@@ -50,6 +50,8 @@ struct ShareGroupSettings {
 // Returns the settings of a group whose stored values are `own`. A value that does not parse counts
 // as not set.
 [[nodiscard]] ShareGroupSettings resolve_share_group(const Layers& broker, const Values& own);
+// Returns ShareGroupSettings::delay alone.
+[[nodiscard]] std::optional<base::Milliseconds64> share_delay_of(const Values& own);
 // Returns the value of group.share.max.share.sessions.
 [[nodiscard]] std::int32_t resolve_share_sessions_max(const Layers& broker);
 // Reports whether a topic's stored values turn on errors.deadletterqueue.group.enable.

@@ -275,6 +275,12 @@ std::expected<void, std::string> check_group(const Layers& broker, const Values&
   for (const char* kind : {"consumer", "share", "streams"}) {
     if (auto why = session_too_short(broker, values, kind)) return std::unexpected(std::move(*why));
   }
+  const auto backoff_max = group_number(values, "moldau.share.backoff.max.ms");
+  if (backoff_max && group_number(values, "moldau.share.backoff.ms") > backoff_max) {
+    return std::unexpected(
+        "moldau.share.backoff.max.ms must be at least moldau.share.backoff.ms, or it would cut the "
+        "first wait short. Raise it, or unset it.");
+  }
   const auto dead_letters = values.find("errors.deadletterqueue.topic.name");
   if (dead_letters != values.end() && dead_letters->second.starts_with("__")) {
     return std::unexpected(

@@ -10,7 +10,8 @@
 namespace moldau::wire {
 
 // Returns the tagged field that says how many partitions a topic had when an offset reset brought
-// only some of them into a share group. Returns no field if `count` is 0.
+// only some of them into a share group, or -1 for a topic that is newer than the group's
+// subscription. Returns no field if `count` is 0.
 [[nodiscard]] inline UnknownTags first_partitions_tags(std::int32_t count) {
   if (count == 0) return {};
   return {first_partitions_body_tag({.count = count})};
@@ -18,7 +19,7 @@ namespace moldau::wire {
 
 // Returns the count of first_partitions_tags(); 0 if the field is missing or malformed.
 [[nodiscard]] inline std::int32_t first_partitions_in(const UnknownTags& tags) {
-  return std::max(first_partitions_body_in(tags).value_or(FirstPartitionsBody()).count, 0);
+  return std::max(first_partitions_body_in(tags).value_or(FirstPartitionsBody()).count, -1);
 }
 
 [[nodiscard]] inline bool asks_all_share_starts(const UnknownTags& tags) {

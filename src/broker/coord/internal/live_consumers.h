@@ -53,6 +53,8 @@ struct LiveConsumerGroup {
   std::shared_ptr<const MemoryCharge> vacated;
   bool lacks_room = false;  // for its next target
   LiveShares share;
+  // Of a share group: topics that existed when it subscribed to them, and may have no state yet.
+  std::set<base::TopicId> older_topics;
   base::Instant queued = base::kNever;
 };
 

@@ -81,8 +81,16 @@ OrGroupError<void> subscribe_to_shares(ShareStep& turn, const Caller& caller,
     TRY(turn.check_room(charged_bytes(next), had + caller.bytes_left_for_members()));
   }
   const bool other_topics = next.subscribed_topic_names != before.subscribed_topic_names;
+  std::vector<base::TopicId> older;
+  for (const base::TopicName& name : next.subscribed_topic_names) {
+    const metadata::Topic* topic = turn.shard().image->topic(name.view());
+    if (topic != nullptr && !turn.group().topics().contains(name.view())) {
+      older.push_back(topic->id);
+    }
+  }
   turn.write(request.member_id, to_stored(std::move(next)));
   if (other_topics) {
+    turn.live().older_topics.insert(older.begin(), older.end());
     turn.raise_epoch("member " + request.member_id +
                      (joins ? " joined" : " changed its subscription"));
   }

@@ -123,7 +123,8 @@ struct ShareForm<ShareTopics> {
         auto& added = list.emplace_back();
         added.topic_id = id;
         added.topic_name = topic.name;
-        added.unknown_tags = wire::first_partitions_tags(topic.first_partitions);
+        added.unknown_tags =
+            wire::first_partitions_tags(topic.is_new ? -1 : topic.first_partitions);
         return added;
       };
       if (!topic.initializing.empty()) {
@@ -143,7 +144,9 @@ struct ShareForm<ShareTopics> {
     const auto topic_of = [&](const auto& listed) -> ShareTopic& {
       ShareTopic& topic = topics[listed.topic_id];
       topic.name = listed.topic_name;
-      topic.first_partitions = wire::first_partitions_in(listed.unknown_tags);
+      const std::int32_t first_partitions = wire::first_partitions_in(listed.unknown_tags);
+      topic.first_partitions = std::max(first_partitions, 0);
+      topic.is_new = first_partitions < 0;
       return topic;
     };
     for (const auto& listed : value.deleting_topics) topic_of(listed).deleting = true;

@@ -21,6 +21,8 @@ struct ShareTopic {
   // The topic had so many partitions when a reset brought only some of them into the group. The
   // others are not added ones. 0 when they all have state.
   std::int32_t first_partitions = 0;
+  // The topic was created while the group subscribed to its name, and has no state yet.
+  bool is_new = false;
 
   [[nodiscard]] bool has(base::PartitionIndex partition) const {
     return std::ranges::binary_search(initialized, partition);

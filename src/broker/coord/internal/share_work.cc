@@ -4,6 +4,7 @@
 // initializes a partition that may have been assigned.
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "base/result.h"
@@ -19,8 +20,8 @@ PartitionList all_partitions(const metadata::Topic& topic) {
   return all;
 }
 
-// `known`: null when the group has never had the topic.
-void add_missing_starts(const metadata::Topic& topic, const ShareTopic* known,
+// `known`: null when the group has never had the topic. `is_new`: see ShareTopic.
+void add_missing_starts(const metadata::Topic& topic, const ShareTopic* known, bool is_new,
                         std::vector<ShareStart>& starts) {
   const bool has_begun = known != nullptr && !known->initialized.empty();
   if (has_begun && known->initialized.size() >= topic.partitions.size()) return;
@@ -28,8 +29,8 @@ void add_missing_starts(const metadata::Topic& topic, const ShareTopic* known,
   const bool repeats = known != nullptr && !has_begun && !known->initializing.empty();
   for (const base::PartitionIndex index : repeats ? known->initializing : all_partitions(topic)) {
     if (has_begun && known->has(index)) continue;
-    // All records of an added partition are newer than the group's start.
-    const bool added = has_begun && index.value() >= known->first_partitions;
+    // All records of an added partition or a new topic are newer than the group's start.
+    const bool added = has_begun ? index.value() >= known->first_partitions : is_new;
     starts.push_back({.place = {.topic_id = topic.id, .partition = index},
                       .offset = added ? base::Offset(0) : base::kNoOffset});
   }
@@ -83,18 +84,29 @@ ShareWork initialize_subscribed(ShareStep& turn, const Caller& caller) {
   LiveShares& soft = turn.live().share;
   if (soft.all_initialized || turn.step().moment.now < soft.next_try) return {};
   const ShareTopics& topics = turn.group().share_topics();
+  std::set<base::TopicId>& older = turn.live().older_topics;
+  std::erase_if(older, [&](const auto& id) { return turn.shard().image->topic(id) == nullptr; });
   ShareWork work;
+  std::vector<base::TopicId> new_topics;
   for (const auto& [name, subscribers] : turn.group().topics()) {
     const metadata::Topic* topic = turn.shard().image->topic(name);
     if (topic == nullptr) continue;
-    const auto known = topics.find(topic->id);
-    add_missing_starts(*topic, known == topics.end() ? nullptr : &known->second,
-                       work.to_initialize);
+    const auto found = topics.find(topic->id);
+    const ShareTopic* known = found == topics.end() ? nullptr : &found->second;
+    // A coordinator that has not seen the subscription begin takes the topic for new: the step that
+    // subscribes to an existing topic also stores it, unless other work is under way.
+    const bool is_new = known == nullptr ? !older.contains(topic->id) : known->is_new;
+    if (is_new) new_topics.push_back(topic->id);
+    add_missing_starts(*topic, known, is_new, work.to_initialize);
   }
   soft.all_initialized = work.empty();
-  if (work.empty()) return {};
+  if (work.empty()) {
+    older.clear();
+    return {};
+  }
   auto intent = intent_to_initialize(turn, work.to_initialize, caller.bytes_left_to_join(true));
   if (!intent) return {};
+  for (const base::TopicId& id : new_topics) (*intent)[id].is_new = true;
   turn.raise_epoch("the state of its partitions is initialized");
   turn.begin_work(std::move(*intent), work);
   return work;
@@ -159,6 +171,7 @@ ShareResult serve_share(ShareStep& turn, const Caller&, const ShareWorkDone& don
     if (found == next.end() || failed(id)) continue;
     ShareTopic& topic = found->second;
     add_partitions(topic.initialized, partitions);
+    topic.is_new = false;
     const auto added =
         std::ranges::lower_bound(topic.initialized, base::PartitionIndex(topic.first_partitions));
     if (added - topic.initialized.begin() == topic.first_partitions) topic.first_partitions = 0;

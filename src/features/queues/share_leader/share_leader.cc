@@ -6,6 +6,7 @@
 
 #include "apis/share/share_waits.h"
 #include "rt/call.h"
+#include "share_leader/delayed_retention.h"
 #include "share_leader/loop_shares.h"
 #include "share_leader/share_partition.h"
 #include "share_leader/share_requests.h"
@@ -89,6 +90,9 @@ class ShareLeader final : public Feature, public ShareWaitSource {
     table.add(routed(Routing::kLeader,
                      row<wire::ShareAcknowledgeRequest>(
                          Serve::with<&share_leader::serve_share_acknowledge>(&shares_), {})));
+  }
+  std::unique_ptr<PartitionFeature> for_partitions(ReplicaManager& replicas) override {
+    return share_leader::make_delayed_retention(*broker_, replicas.loop().index());
   }
   rt::Task<> stop_on_loop(ApiContext* shard) override {
     shares_.of(*shard).stop();

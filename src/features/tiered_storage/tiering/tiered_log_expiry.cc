@@ -24,6 +24,7 @@ rt::Task<TieredLog::Done> TieredLog::expire(Visit* visit) {
                        storage::may_remove(retention, log_->removal_facts()) &&
                        (log_->log_start_offset() < log_->local_log_start_offset() ||
                         (!config.cleanup_compact && !config.remote_copy_disabled));
+  base::Milliseconds64 extension(0);
   const auto terms = [&] {
     if (access_.is_loaded()) uncopied_ = access_.size_from(manifest().end);
     const base::Timestamp now = tier_->loop().time_bounds().earliest;
@@ -34,12 +35,16 @@ rt::Task<TieredLog::Done> TieredLog::expire(Visit* visit) {
         .retention_ms = retains ? kept_ms : -1,
         .retention_bytes = retains ? config.retention_bytes : -1,
         .uncopied_bytes = manifest().end < log_->end_offset() ? uncopied_.at_least : 0,
-        .now = now,
+        .now = now - extension.count(),
         .garbage_due = garbage_due(*visit)};
   };
   // Copying cannot go on behind a gap.
   const bool waits = tier_->ownership().is_held && log_->log_start_offset() <= manifest().end;
-  if (!waits && tier::Expiry(manifest(), terms()).is_due(manifest())) {
+  const auto is_due = [&] {
+    return !waits && tier::Expiry(manifest(), terms()).is_due(manifest());
+  };
+  if (retains && is_due()) extension = co_await log_->retention_extension(manifest().end);
+  if (is_due()) {
     CO_TRY(co_await claim(visit));
     // What is known of the uncopied bytes of a log that is not loaded may be too much.
     if (manifest().end < log_->end_offset()) CO_TRY(of_log(co_await access_.load()));

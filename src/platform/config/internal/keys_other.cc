@@ -65,23 +65,27 @@ constexpr Key kOtherRows[] = {
      "Assignor of the group; the broker's first one when it is not set."},
     {"errors.deadletterqueue.topic.name", Type::kString, "", any(), Importance::kMedium,
      Update::kClusterWide, kHonoured,
-     "Topic for records that the group archived; none when it is empty."},
+     "Topic for records that the group archived. When it is empty, __moldau_dead_letters names "
+     "those that reach the delivery limit."},
     {"errors.deadletterqueue.copy.record.enable", Type::kBoolean, "false", any(),
      Importance::kMedium, Update::kClusterWide, kHonoured,
      "Whether that topic gets the whole record or only where it was."},
     {"moldau.share.backoff.ms", Type::kInt, "0", between(0, 3600000), Importance::kMedium,
      Update::kClusterWide, kHonoured,
-     "Experimental. How long a record waits after its first failed delivery. The wait doubles "
+     "How long a record waits after its first failed delivery. The wait doubles "
      "with each further one."},
     {"moldau.share.backoff.max.ms", Type::kInt, "300000", between(0, 3600000), Importance::kMedium,
-     Update::kClusterWide, kHonoured, "Experimental. The longest wait after a failed delivery."},
+     Update::kClusterWide, kHonoured,
+     "The longest wait after a failed delivery. It is at least moldau.share.backoff.ms, also when "
+     "it is not set."},
     {"moldau.share.order", Type::kString, "none", one_of("none,key"), Importance::kMedium,
      Update::kClusterWide, kHonoured,
-     "Experimental. With key, the group gets one record of a key at a time, in the order of its "
+     "With key, the group gets one record of a key at a time, in the order of its "
      "partition."},
     {"moldau.share.delay.ms", Type::kLong, "-1", at_least(-1), Importance::kMedium,
      Update::kClusterWide, kHonoured,
-     "Experimental. No record is delivered before its timestamp plus this; -1 for no delay."},
+     "No record is delivered before its timestamp plus this; -1 for no delay. For unfinished "
+     "records, retention.ms counts from then."},
 };
 
 constexpr Key kMetricsRows[] = {
