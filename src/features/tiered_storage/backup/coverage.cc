@@ -9,6 +9,7 @@
 #include "backup/tiered.h"
 #include "config/link_settings.h"
 #include "config/topic_config.h"
+#include "metadata/deletion_debts.h"
 
 namespace moldau::backup {
 
@@ -40,10 +41,12 @@ rt::Task<> collect_leader_reports(Job* job, Goals* goals) {
 
 std::optional<wire::ManageTierResponse::Finding> shortfall_of(const Job& job, const Goal& goal,
                                                               const tiering::Stored& stored) {
+  const auto switches = metadata::tier_switches(*job.node()->image(), goal.last.topic_id);
   return find_shortfall({.name = goal.name,
                          .manifest = stored.version ? &stored.manifest : nullptr,
                          .leader = &goal.last,
-                         .is_held = tier_of(*job.node()).ownership().is_held});
+                         .is_held = tier_of(*job.node()).ownership().is_held,
+                         .switches = switches.value_or(0)});
 }
 
 void check_restorable(Job& job, const Goals& partitions) {

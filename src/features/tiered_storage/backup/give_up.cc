@@ -6,6 +6,7 @@
 
 #include "backup/job.h"
 #include "backup/lost_records.h"
+#include "backup/reports.h"
 #include "backup/restore_orphans.h"
 #include "base/result.h"
 #include "metadata/deletion_debts.h"
@@ -104,24 +105,31 @@ rt::Task<Outcome<bool>> accept_skipped(Job* job, LostPlace place, const tiering:
   co_return true;
 }
 
+// Replaces the manifest by one that names no object, and starts at the offset.
+rt::Task<Outcome<tiering::Stored>> commit_empty(Job* job, LostPlace place,
+                                                const tiering::Archive* archive,
+                                                tiering::Stored stored, base::Offset start) {
+  const broker::ImagePtr image = job->node()->image();
+  const metadata::Topic* topic = image->topic(place.id.topic_id);
+  if (topic == nullptr) co_return std::unexpected("its topic is deleted");
+  stored.manifest = {.leader_epoch = image->partition(place.id)->leader_epoch,
+                     .topic = topic->name,
+                     .partitions = static_cast<std::int32_t>(topic->partitions.size()),
+                     .start = start,
+                     .end = start};
+  tiering::raise_switches(stored.manifest,
+                          metadata::tier_switches(*image, place.id.topic_id).value_or(0));
+  co_return outcome_of(co_await archive->commit(std::move(stored)));
+}
+
 // No leader replaces a manifest that is lost, because it may be put back. The new one begins where
 // the leader's disk does, and the leader then deletes the orphans below that.
 rt::Task<Outcome<bool>> replace_manifest(Job* job, LostPlace place, const tiering::Archive* archive,
                                          tiering::Stored stored, base::Offset local) {
   CO_TRY(co_await ask_replicas(job, place, {base::Offset(0), local}));
   if (job->request().execute) {
-    const broker::ImagePtr image = job->node()->image();
-    const metadata::Topic* topic = image->topic(place.id.topic_id);
-    if (topic == nullptr) co_return std::unexpected("its topic is deleted");
     CO_TRY(co_await gather_own_orphans(job, place.id));
-    stored.manifest = {.leader_epoch = image->partition(place.id)->leader_epoch,
-                       .topic = topic->name,
-                       .partitions = static_cast<std::int32_t>(topic->partitions.size()),
-                       .start = local,
-                       .end = local};
-    tiering::raise_switches(stored.manifest,
-                            metadata::tier_switches(*image, place.id.topic_id).value_or(0));
-    CO_TRY(outcome_of(co_await archive->commit(std::move(stored))));
+    CO_TRY(co_await commit_empty(job, place, archive, std::move(stored), local));
     job->audit("gave up the manifest of " + place.name);
   }
   job->remark(
@@ -134,18 +142,21 @@ rt::Task<Outcome<bool>> replace_manifest(Job* job, LostPlace place, const tierin
   co_return true;
 }
 
-// Its records were deleted with that tier, so nothing older than the leader's disk is left to keep.
-rt::Task<Outcome<bool>> refuse_earlier_tier(Job* job, LostPlace place,
-                                            const tiering::Archive* archive,
-                                            tier::Manifest manifest, base::Offset local) {
+// The store has gone back to before the tier was turned off and on, so the manifest in use is lost.
+// The objects of the earlier one may have records that the topic has kept. They become orphans
+// first, so that the rescue folder gets those.
+rt::Task<Outcome<bool>> replace_earlier_tier(Job* job, LostPlace place,
+                                             const tiering::Archive* archive,
+                                             tiering::Stored stored, base::Offset local) {
+  PartitionReports leaders = co_await ask_leaders(job->node(), {place.id.topic_id}, false);
+  const base::Offset start = leaders[place.id].start_offset;
+  if (start < base::Offset(0)) co_return std::unexpected("it has no leader");
+  if (start >= local) co_return std::unexpected(kNothingLost);
   CO_TRY(co_await ask_replicas(job, place, {base::Offset(0), local}));
-  const bool has_orphans =
-      !CO_TRY(outcome_of(co_await unnamed_segments(archive, manifest))).empty();
-  co_return std::unexpected(
-      "its manifest is from before the tier was turned on again, " +
-      (has_orphans ? "and its folder has other objects. Put the newer manifest back"
-                   : fmt::format("so `moldau topic trim` to offset {} gives up only lost records",
-                                 local.value())));
+  if (job->request().execute) {
+    stored = CO_TRY(co_await commit_empty(job, place, archive, std::move(stored), start));
+  }
+  co_return co_await replace_manifest(job, place, archive, std::move(stored), local);
 }
 
 // False when the leader has changed the manifest meanwhile.
@@ -160,7 +171,7 @@ rt::Task<Outcome<bool>> try_to_give_up(Job* job, LostPlace place) {
   const auto switches = metadata::tier_switches(*job->node()->image(), place.id.topic_id);
   if (manifest.state == tier::State::kOff ||
       (!is_lost(manifest) && tiering::is_of_removed_tier(manifest, switches.value_or(0)))) {
-    co_return co_await refuse_earlier_tier(job, place, &archive, manifest, local);
+    co_return co_await replace_earlier_tier(job, place, &archive, stored, local);
   }
   if (manifest.state != tier::State::kLive)
     co_return std::unexpected("its manifest is not in use; see `moldau tier check`");

@@ -5,6 +5,7 @@
 
 #include <fmt/core.h>
 
+#include "tiering/debts.h"
 #include "wire/tier_commands.h"
 
 namespace moldau::backup {
@@ -34,7 +35,9 @@ std::optional<wire::ManageTierResponse::Finding> find_shortfall(const PartitionE
   }
   // A store that has gone back to before the tier was turned on again lacks what was freed since.
   const bool lacks_freed =
-      manifest.state == tier::State::kOff && leader.start_offset < leader.local_start_offset;
+      (manifest.state == tier::State::kOff ||
+       (ends.manifest != nullptr && tiering::is_of_removed_tier(manifest, ends.switches))) &&
+      leader.start_offset < leader.local_start_offset;
   if (manifest.state != tier::State::kLive && !lacks_freed) {
     return found(kind::kStore,
                  "its manifest says that it is deleted or not tiered, so a restore would bring "

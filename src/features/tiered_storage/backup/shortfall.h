@@ -2,6 +2,7 @@
 // tier status`, `sync`, `check` and `restore`. It uses neither clock nor store; any loop.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -25,6 +26,8 @@ struct PartitionEnds {
   // True if the cluster deletes no record in the store, because it may run on copies of another
   // cluster's disks.
   bool is_held = false;
+  // The topic's metadata::tier_switches(), which rises when its tiered storage is turned off.
+  std::int64_t switches = 0;
 };
 
 // Returns a finding for the most serious mismatch between the manifest and the leader's report or,
