@@ -116,10 +116,6 @@ std::expected<base::SharedBytes, std::string> unframed_as(std::int16_t wanted,
 
 }  // namespace
 
-std::string token_digest(std::string_view id) {
-  return std::to_string(base::crc32c(base::as_bytes(id)));
-}
-
 std::map<base::TopicId, std::int64_t> tier_switches_in(const wire::TierBackup& backup) {
   std::map<base::TopicId, std::int64_t> switches;
   for (const auto& note : backup.resources) {
@@ -205,11 +201,6 @@ wire::TierBackup backup_of(const metadata::Image& image, const config::Layers& l
     }
   }
   backup.tokens = static_cast<std::int32_t>(image.tokens().size());
-  if (backup.tokens > 0) backup.resources.push_back({.type = kTokensResourceType});
-  for (const auto& [id, token] : image.tokens()) {
-    backup.resources.back().settings.push_back(
-        {.name = token_digest(id), .value = std::to_string(token.expiration_timestamp.value())});
-  }
   return backup;
 }
 

@@ -9,7 +9,6 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "base/bytes.h"
@@ -27,11 +26,6 @@ using Settings = std::vector<wire::TierBackup::Setting>;
 // The most deleted topics that a backup lists. It lists them because the objects that record their
 // deletion may not have reached the store.
 inline constexpr std::size_t kDeletedTopicsMax = 10'000;
-
-// A backup stores delegation tokens as a config resource of this type. Its settings map a digest of
-// each token's id to the token's expiry time. The number is stored, and must not change.
-inline constexpr std::int8_t kTokensResourceType = 0;
-[[nodiscard]] std::string token_digest(std::string_view id);
 
 // Returns, for each of the backup's topics whose tiered storage was ever turned off, the counter
 // that rises when that happens (metadata::tier_switches()).

@@ -1,12 +1,11 @@
-#include <set>
 #include <string>
 #include <utility>
 
 #include <gtest/gtest.h>
 
 #include "backup/backup_file.h"
+#include "backup/copy_lag.h"
 #include "backup/restore_plan.h"
-#include "backup/rules.h"
 #include "config/link_settings.h"
 #include "metadata/deletion_debts.h"
 #include "metadata/delta.h"
@@ -79,41 +78,6 @@ TEST_F(BackupTest, HoldsNoPasswordOfABrokerOrALink) {
   EXPECT_TRUE(object.text().contains("far:9092"));
   EXPECT_TRUE(object.text().contains("log.retention.ms"));
   EXPECT_TRUE(object.text().contains("sasl.jaas.config"));
-}
-
-// Guards: access
-TEST_F(BackupTest, ACopyFindsARevokedTokenAFirstAclAndANewBinding) {
-  add_tiered_topic("orders", 1);
-  set(2, "orders", "moldau.residency", "eu");
-  for (const char* id : {"kept", "stolen"}) {
-    wire::DelegationTokenRecord token;
-    token.owner = "User:ann";
-    token.token_id = id;
-    token.expiration_timestamp += 1'000;
-    apply(std::move(token));
-  }
-  const metadata::Image copy = image_;
-  const Rules inherited = Rules::of(backup_of(copy, layers_, nullptr));
-  Rules original = inherited;
-  const RuleSides sides{.here = &copy,
-                        .inherited = &inherited,
-                        .original = &original,
-                        .policy = metadata::AclPolicy{.open_without_acls = true}};
-  EXPECT_TRUE(steps_to_guard(sides, *copy.topic(topic_id(1)), {}).empty());
-
-  apply(wire::RemoveDelegationTokenRecord{.token_id = "stolen"});
-  set(4, "", "moldau.residency.principals", "User:ann=us");
-  original = Rules::of(backup_of(image_, layers_, nullptr));
-  original.acls.add({.target = {.name = "orders"},
-                     .entry = {.principal = "User:bob",
-                               .host = "*",
-                               .permission = metadata::AclPermission::kAllow}},
-                    {});
-  const std::set<std::string> expected = {
-      "add an ACL on topic:orders, which is open to all without one",
-      "expire the delegation token stolen of User:ann",
-      "set moldau.residency.principals=User:ann=us for all brokers"};
-  EXPECT_EQ(steps_to_guard(sides, *copy.topic(topic_id(1)), {}), expected);
 }
 
 // Guards: one-owner

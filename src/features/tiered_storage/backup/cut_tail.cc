@@ -124,10 +124,10 @@ class TailCutter {
         whole_(std::move(whole)) {}
 
   rt::Task<objects::Result<CutPartition>> run();
-  // Nothing when the cut takes nothing from the partition.
-  rt::Task<objects::Result<std::optional<base::Offset>>> find_end(base::Offset least);
 
  private:
+  // Nothing when the cut takes nothing from the partition.
+  rt::Task<objects::Result<std::optional<base::Offset>>> find_end();
   // Nothing when the cut does not speak of the partition.
   [[nodiscard]] std::optional<base::Offset> end_in_cut() const;
   rt::Task<objects::Result<bool>> may_have_commits();
@@ -225,9 +225,9 @@ rt::Task<objects::Result<std::int64_t>> TailCutter::set_aside(const tier::Manife
   co_return records;
 }
 
-rt::Task<objects::Result<std::optional<base::Offset>>> TailCutter::find_end(base::Offset least) {
+rt::Task<objects::Result<std::optional<base::Offset>>> TailCutter::find_end() {
   const std::optional<base::Offset> listed = end_in_cut();
-  const base::Offset from = std::max(listed.value_or(least), least);
+  const base::Offset from = std::max(listed.value_or(base::Offset(0)), base::Offset(0));
   if (from >= whole_.end && whole_.open.empty()) co_return std::nullopt;
   if (!CO_TRY(co_await may_have_commits())) co_return std::nullopt;
   if (!listed) {
@@ -240,7 +240,7 @@ rt::Task<objects::Result<std::optional<base::Offset>>> TailCutter::find_end(base
 
 rt::Task<objects::Result<CutPartition>> TailCutter::run() {
   CutPartition uncut{.manifest = whole_};
-  const std::optional<base::Offset> found = CO_TRY(co_await find_end(base::Offset(0)));
+  const std::optional<base::Offset> found = CO_TRY(co_await find_end());
   if (!found) co_return uncut;
   const base::Offset end = *found;
   // Leaders copy only decided transactions, but nothing says how those at a fork's end have ended.
@@ -278,18 +278,6 @@ rt::Task<Outcome<CutPartition>> end_at_cut(Job* job, TailTerms terms, tier::Mani
   auto done = co_await cutter.run();
   if (done || !tiering::is_loss(done.error())) co_return outcome_of(std::move(done));
   co_return CutPartition{.manifest = std::move(adopted), .obstacle = done.error().message};
-}
-
-rt::Task<objects::Result<base::Offset>> find_end_at_cut(Job* job, TailTerms terms,
-                                                        tier::Manifest manifest,
-                                                        base::Offset from) {
-  TailCutter cutter(job, terms, manifest);
-  const auto end = co_await cutter.find_end(from);
-  if (end) co_return end->value_or(manifest.end);
-  if (!tiering::is_loss(end.error())) co_return std::unexpected(end.error());
-  job->remark(word::kTransaction, partition_text(terms.topic->topic.name, terms.partition),
-              "its last transactions can be torn: " + end.error().message);
-  co_return manifest.end;
 }
 
 rt::Task<Outcome<void>> complete_tails(Job* job, TailTerms terms) {

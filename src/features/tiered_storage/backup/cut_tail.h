@@ -34,10 +34,6 @@ struct CutPartition {
 // set.
 rt::Task<Outcome<CutPartition>> end_at_cut(Job* job, TailTerms terms, tier::Manifest adopted);
 
-// Returns the offset at which end_at_cut() would end the partition, but no less than `from`. It
-// changes nothing.
-rt::Task<objects::Result<base::Offset>> find_end_at_cut(Job* job, TailTerms terms,
-                                                        tier::Manifest manifest, base::Offset from);
 // Adds empty partitions to the topic in CLUSTER-ID.rescued that keeps the records which
 // end_at_cut() has removed, so that this topic lacks no partition. Call it only if some partition
 // has such records.

@@ -15,7 +15,6 @@
 #include "backup/tiered.h"
 #include "base/result.h"
 #include "config/residency.h"
-#include "metadata/era_of.h"
 #include "replication/topic_lookup.h"
 #include "rt/call.h"
 #include "rt/call_all.h"
@@ -159,11 +158,6 @@ rt::Task<std::expected<wire::TierGroups, ErrorCode>> read_groups_here(broker::Lo
   co_return groups;
 }
 
-// Only a take-over fills the groups of a copy, and their offsets are then those of older disks.
-bool raises_offsets(const broker::ApiContext& shard) {
-  return metadata::era_of(*shard.image()).value_or(config::Era()).is_copy;
-}
-
 struct Filled {
   ErrorCode error = ErrorCode::kNone;
   KeptGroup own = {};  // the first offset that the group has, and that differs
@@ -180,7 +174,7 @@ void note_own_offset(KeptGroup& own, const wire::TierGroups::Topic& topic,
 
 std::vector<wire::OffsetCommitRequest> commits_for(const KeptGroup& group,
                                                    const coord::OffsetFetchResponseGroup& present,
-                                                   bool raises, KeptGroup& own) {
+                                                   KeptGroup& own) {
   std::map<base::TopicPartition, base::Offset> has;
   for (const auto& topic : present.topics) {
     for (const auto& partition : topic.partitions) {
@@ -195,7 +189,7 @@ std::vector<wire::OffsetCommitRequest> commits_for(const KeptGroup& group,
   for (const auto& topic : group.topics) {
     for (const auto& partition : topic.partitions) {
       const auto at = has.find({.topic = topic.name, .partition = partition.partition_index});
-      if (at != has.end() && (!raises || at->second >= partition.offset)) {
+      if (at != has.end()) {
         note_own_offset(own, topic, partition, at->second);
         continue;
       }
@@ -224,14 +218,11 @@ rt::Task<ErrorCode> fill_share_group_here(broker::Located at, KeptGroup group, K
   std::map<base::TopicIdPartition, base::Offset> has;
   for (const coord::ShareStart& start : *present) has[start.place] = start.offset;
   coord::ShareReset reset;
-  const bool raises = raises_offsets(*at.shard);
   for (const auto& topic : group.topics) {
     for (const auto& partition : topic.partitions) {
       const base::TopicIdPartition place{topic.topic_id, partition.partition_index};
       const auto [start, added] = has.emplace(place, partition.offset);
-      if (added || (raises && start->second < partition.offset)) {
-        reset.starts.push_back({place, partition.offset});
-      }
+      if (added) reset.starts.push_back({place, partition.offset});
       note_own_offset(*own, topic, partition, start->second);
     }
   }
@@ -247,8 +238,7 @@ rt::Task<ErrorCode> fill_consumer_group_here(broker::Located at, KeptGroup group
   const auto present = co_await broker::serve_group(*at.shard, at.id, backup_caller(),
                                                     all_offsets_of(group.group_id), false);
   if (present.error_code != ErrorCode::kNone) co_return present.error_code;
-  for (wire::OffsetCommitRequest& commit :
-       commits_for(group, present, raises_offsets(*at.shard), *own)) {
+  for (wire::OffsetCommitRequest& commit : commits_for(group, present, *own)) {
     const auto response =
         co_await broker::serve_group(*at.shard, at.id, backup_caller(), std::move(commit));
     for (const auto& topic : response.topics) {
@@ -308,7 +298,7 @@ rt::Task<wire::ReportTierResponse> fill_groups(broker::ApiContext* shard,
   std::vector<Filled> results = co_await calls;
   for (Filled& filled : results) {
     response.group_errors.push_back(filled.error);
-    if (filled.own.topics.empty() || raises_offsets(*shard)) continue;
+    if (filled.own.topics.empty()) continue;
     own.groups.push_back(std::move(filled.own));
   }
   if (const auto bytes = wire::encoded(own, 0)) response.groups = bytes->flatten();

@@ -15,10 +15,9 @@ namespace moldau::backup {
 rt::Task<wire::ReportTierResponse> read_groups(broker::ApiContext* shard,
                                                base::PartitionIndex index);
 
-// Commits those offsets of an encoded wire::TierGroups for which the groups have no offset yet. A
-// cluster that was started from copied disks also commits offsets that are higher than the groups'
-// own. The response has one error code for each group. If a group keeps offsets that differ from
-// the requested ones, the response's `groups` has the first of them.
+// Commits those offsets of an encoded wire::TierGroups for which the groups have no offset yet.
+// The response has one error code for each group. If a group keeps offsets that differ from the
+// requested ones, the response's `groups` has the first of them.
 rt::Task<wire::ReportTierResponse> fill_groups(broker::ApiContext* shard, base::SharedBytes groups);
 
 }  // namespace moldau::backup

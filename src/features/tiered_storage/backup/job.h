@@ -26,8 +26,6 @@
 
 namespace moldau::backup {
 
-class OlderRules;
-
 namespace word = wire::tier_word;
 
 // The most findings of each kind that a job lists. One further finding counts the rest.
@@ -126,10 +124,10 @@ rt::Task<> for_each_index(Job* job, std::size_t count, std::size_t at_once, Owne
 }
 
 // These functions run the commands. An error ends a command without a result.
-rt::Task<Outcome<void>> report_status(Job* job, OlderRules* rules);
+rt::Task<Outcome<void>> report_status(Job* job);
 rt::Task<Outcome<void>> list_clusters(Job* job);
 rt::Task<Outcome<void>> check_objects(Job* job);
-rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer, OlderRules* rules);
+rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer);
 rt::Task<Outcome<void>> restore_cluster(Job* job, BackupWriter* writer);
 rt::Task<Outcome<void>> prepare_fork(Job* job);
 rt::Task<Outcome<void>> remove_objects(Job* job);

@@ -31,12 +31,6 @@ using RestoredTopics = std::map<base::TopicId, RestoredTopic>;
 rt::Task<Outcome<RestoredTopics>> restore_topics(Job* job, const OldCluster* old);
 rt::Task<> restore_missing_objects(Job* job, const RestoredTopics* topics);
 rt::Task<> restore_offsets(Job* job, const OldCluster* old, const RestoredTopics* topics);
-enum class Raised : std::uint8_t { kNoGroup, kTransactionalGroups, kAllGroups };
-// Raises group offsets to those of the backup, in a cluster that was started from copied disks and
-// so has older ones. It reports the former offsets, and the groups that will skip records. Returns
-// false if a group that commits its offsets in transactions could not be raised.
-rt::Task<bool> raise_offsets(Job* job, const OldCluster* old, const RestoredTopics* topics,
-                             Raised raised);
 rt::Task<> restore_settings(Job* job, const wire::TierBackup* backup);
 rt::Task<> restore_links(Job* job, const wire::TierBackup* backup);
 // Restores the ACLs, so that they protect the data that is restored afterwards, and then users and

@@ -13,12 +13,9 @@
 #include "backup/cut_plan.h"
 #include "backup/reports.h"
 #include "backup/restore.h"
-#include "backup/tiered.h"
 #include "base/text.h"
 #include "coord/group_partition.h"
-#include "metadata/reserved_topics.h"
 #include "replication/topic_lookup.h"
-#include "rt/call_all.h"
 #include "wire/tier_groups.h"
 
 namespace moldau::backup {
@@ -354,123 +351,6 @@ rt::Task<std::map<base::GroupId, wire::ErrorCode>> fill_all(Job* job,
   co_return errors;
 }
 
-// No tiered topic has the output of a transaction, and another topic may have.
-bool commits_only_beside_tier(const OldCluster& old, const RestoredTopics& tiered) {
-  const auto may_have_output = [&](const wire::Cut::Topic& one) {
-    return one.has_commits || (one.ends.empty() && tiered.contains(one.topic_id));
-  };
-  return old.cut && std::ranges::none_of(old.cut->topics, may_have_output) &&
-         std::ranges::any_of(old.backup.topics, [](const auto& one) {
-           return !one.tiered && !metadata::is_internal_topic(one.name.view());
-         });
-}
-
-// The offsets that this cluster's groups have.
-struct PresentOffsets {
-  rt::Task<> read(Job* job);
-  [[nodiscard]] bool knows(const base::GroupId& group) const {
-    return unread.empty() || !unread.contains(coord::partition_of_group(group, partitions));
-  }
-
-  GroupOffsets groups;
-  std::int32_t partitions = 0;  // of __consumer_offsets
-  std::set<base::PartitionIndex> unread;
-};
-
-rt::Task<> PresentOffsets::read(Job* job) {
-  const broker::ImagePtr first = job->node()->image();
-  const metadata::Topic* topic = first->topic(broker::kOffsetsTopic);
-  if (topic == nullptr) co_return;
-  job->begin_phase("reading the offsets of groups");
-  partitions = static_cast<std::int32_t>(topic->partitions.size());
-  for (const auto& [index, partition] : topic->partitions) unread.insert(index);
-  const base::Instant deadline = job->loop().now() + job->patience();
-  do {
-    const broker::ImagePtr image = job->node()->image();
-    topic = image->topic(broker::kOffsetsTopic);
-    if (topic == nullptr) break;
-    std::vector<base::PartitionIndex> asked;
-    rt::CallAll<wire::ReportTierResponse> calls(job->loop());
-    for (const auto& [index, partition] : topic->partitions) {
-      if (!unread.contains(index)) continue;
-      asked.push_back(index);
-      calls.add(job->loop(), ask_broker(job->node(), partition.leader, {.offsets_of = index}));
-    }
-    const std::vector<wire::ReportTierResponse> responses = co_await calls;
-    for (std::size_t i = 0; i < asked.size(); ++i) {
-      const auto found = message_in<wire::TierGroups>(responses[i].groups);
-      if (responses[i].error_code != wire::ErrorCode::kNone || !found) continue;
-      for (const wire::TierGroups::Group& group : found->groups) add_offsets(group, groups);
-      unread.erase(asked[i]);
-    }
-  } while (!unread.empty() && co_await job->pause(deadline));
-}
-
-// Yields lists of the offsets that rise.
-std::vector<std::string> rises_of(const std::map<base::TopicPartition, base::Offset>& former,
-                                  const std::map<base::TopicPartition, base::Offset>& wanted) {
-  std::vector<std::string> lists;
-  for (const auto& [id, offset] : wanted) {
-    const auto had = former.find(id);
-    if (had != former.end() && had->second >= offset) continue;
-    add_to_lists(lists, id,
-                 fmt::format("from {} to {}",
-                             had == former.end() ? "none" : std::to_string(had->second.value()),
-                             offset.value()));
-  }
-  return lists;
-}
-
-// A job may have its output or its state there.
-bool has_untiered_topic(const broker::BrokerServices& node) {
-  const broker::ImagePtr image = node.image();
-  for (const auto& [name, id] : image->topic_names()) {
-    const config::Values& own = image->configs(metadata::ResourceType::kTopic, name);
-    if (!metadata::is_clusters_own(name) && !metadata::is_internal_topic(name) &&
-        !is_tiered(node.publisher().layers(), name, own)) {
-      return true;
-    }
-  }
-  return false;
-}
-
-// Raises no group whose former offsets are not known. `present` gets the new offsets. Yields the
-// groups that have failed.
-rt::Task<std::map<base::GroupId, wire::ErrorCode>> raise_and_tell(
-    Job* job, std::vector<Filling> fillings, const std::set<base::GroupId>* exact,
-    PresentOffsets* present) {
-  std::map<base::GroupId, wire::ErrorCode> failed;
-  for (const Filling& one : fillings) {
-    if (!present->knows(one.group.group_id)) failed[one.group.group_id] = one.error;
-  }
-  std::erase_if(fillings, [&](const Filling& one) { return failed.contains(one.group.group_id); });
-  const GroupOffsets wanted = offsets_in(fillings);
-  // A command that is interrupted prints no findings, and the next finds the raised offsets.
-  for (const auto& [group, offsets] : wanted) {
-    for (const std::string& list : rises_of(present->groups[group], offsets)) {
-      LOG_INFO(job->loop().log(), "tier", "the take-over raises the group {group}: {text}", group,
-               list);
-    }
-  }
-  failed.merge(co_await fill_all(job, std::move(fillings)));
-  const bool untiered = has_untiered_topic(*job->node());
-  for (const auto& [group, offsets] : wanted) {
-    if (failed.contains(group)) continue;
-    auto& has = present->groups[group];
-    for (const std::string& list : rises_of(has, offsets)) {
-      if (!untiered && !exact->contains(group)) break;
-      job->remark(word::kChanged, "group " + group.value(),
-                  "its offsets were raised: " + list +
-                      (untiered ? ". If its output or state is in a topic that is not tiered, that "
-                                  "topic lacks the work in between: reset the group to the former "
-                                  "offsets, and expect its tiered output to repeat"
-                                : ""));
-    }
-    for (const auto& [id, offset] : offsets) has[id] = std::max(has[id], offset);
-  }
-  co_return failed;
-}
-
 }  // namespace
 
 rt::Task<> restore_offsets(Job* job, const OldCluster* old, const RestoredTopics* topics) {
@@ -480,44 +360,6 @@ rt::Task<> restore_offsets(Job* job, const OldCluster* old, const RestoredTopics
   for (const auto& [group, error] : failed) {
     job->alarm(word::kNotRestored, "group " + group.value(), filling_problem(error));
   }
-}
-
-rt::Task<bool> raise_offsets(Job* job, const OldCluster* old, const RestoredTopics* topics,
-                             Raised raised) {
-  std::set<base::GroupId> exact;
-  for (std::size_t i = 0; old->cut && i < old->cut->groups.size(); ++i) {
-    const wire::Cut::Group& group = old->cut->groups[i];
-    if (std::ranges::any_of(group.offsets, &wire::Cut::Committed::transactional))
-      exact.insert(group.group_id);
-  }
-  std::vector<Filling> fillings;
-  if (raised != Raised::kNoGroup) fillings = fillings_of(*job, *old, *topics);
-  // A job whose output is as old as the disks has to do its later work again.
-  const bool jobs_stay = commits_only_beside_tier(*old, *topics);
-  std::erase_if(fillings, [&](const Filling& one) {
-    return exact.contains(one.group.group_id) ? jobs_stay : raised != Raised::kAllGroups;
-  });
-  PresentOffsets present;
-  co_await present.read(job);
-  const auto failed = co_await raise_and_tell(job, std::move(fillings), &exact, &present);
-  tell_skipped(*job, std::move(present.groups), *topics);
-  for (const base::PartitionIndex index : present.unread) {
-    job->remark(word::kNote, fmt::format("the groups of __consumer_offsets-{}", index.value()),
-                "their coordinator did not respond, so it is not known whether they skip records");
-  }
-  for (const auto& [group, error] : failed) {
-    if (exact.contains(group)) {
-      job->alarm(word::kNotRestored, "group " + group.value(),
-                 "the store was not taken over, because the group would repeat transactions: " +
-                     filling_problem(error));
-    } else {
-      job->remark(word::kNotRestored, "group " + group.value(),
-                  "it has members or no coordinator, so it may keep the offsets of the disks, and "
-                  "read records again");
-    }
-  }
-  co_return std::ranges::none_of(failed,
-                                 [&](const auto& one) { return exact.contains(one.first); });
 }
 
 }  // namespace moldau::backup

@@ -14,6 +14,7 @@
 #include "backup/restore_cut.h"
 #include "backup/take_over.h"
 #include "backup/tiered.h"
+#include "base/planted.h"
 #include "base/result.h"
 #include "metadata/reserved_topics.h"
 #include "metadata/schemas_topic.h"
@@ -53,11 +54,7 @@ void tell_untiered(Job& job) {
                   image->configs(metadata::ResourceType::kTopic, name))) {
       continue;
     }
-    job.remark(word::kNotTiered, name,
-               job.request().take_over
-                   ? "it is as old as the disks. If those have gone back, a job that fills it from "
-                     "a tiered topic skips work unless you reset its group"
-                   : "a restore brings it back without its records");
+    job.remark(word::kNotTiered, name, "a restore brings it back without its records");
   }
 }
 
@@ -164,13 +161,13 @@ rt::Task<> sync_backup(Job* job, BackupWriter* writer) {
   }
   if (auto told = co_await tell_backup(job); !told)
     job->alarm(word::kStore, "backup", told.error());
-  // Older disks go by the manifests, not by the backup.
+  // Older disks learn of a deletion from the manifests, not from the backup.
   if (!tier_of(*job->node()).ownership().is_held) co_await close_deleted_topics(job, before);
 }
 
 // The transactions that the sync has waited for lie behind the cut of its first backup.
 rt::Task<> sync_cut(Job* job, BackupWriter* writer) {
-  if (!writer->last_cuts().matters) co_return;
+  if (!writer->last_cuts().matters && writer->last_cuts().problem.empty()) co_return;
   job->begin_phase("backing up a cut");
   const base::Instant deadline = job->loop().now() + job->patience();
   std::string problem;
@@ -210,12 +207,9 @@ rt::Task<> ManifestProof::read_nth(std::size_t index) {
 
 }  // namespace
 
-rt::Task<Outcome<void>> report_status(Job* job, OlderRules* rules) {
+rt::Task<Outcome<void>> report_status(Job* job) {
   job->begin_phase("asking the leaders");
-  if (report_store_ownership(*job)) {
-    co_await report_waiting_topics(job, rules);
-    co_return Outcome<void>();
-  }
+  if (report_store_ownership(*job)) co_return Outcome<void>();
   ManifestProof proof{.job = job};
   if (auto told = co_await tell_backup(job); !told) {
     job->alarm(word::kStore, "backup", told.error());
@@ -253,12 +247,12 @@ rt::Task<Outcome<void>> report_status(Job* job, OlderRules* rules) {
 // A transaction that was committed before the sync may get its markers after it has begun. So the
 // goals are taken a second time, when those are written. The offsets are read before both: none of
 // them is then beyond the records and their markers, not even in a topic that its group writes.
-rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer, OlderRules* rules) {
+rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer) {
   if (!co_await broker::catch_up(job->node())) {
     job->alarm(word::kUnknown, "metadata", "this broker may not know the newest topics");
   }
   co_await await_store_ownership(job);
-  if (job->request().take_over) CO_TRY(co_await take_over_store(job, rules));
+  if (job->request().take_over && !CO_TRY(co_await take_over_store(job))) co_return Outcome<void>();
   if (report_store_ownership(*job)) co_return Outcome<void>();
   co_await await_offsets_in_transactions(job);
   co_await sync_backup(job, writer);
@@ -277,6 +271,7 @@ rt::Task<Outcome<void>> sync_cluster(Job* job, BackupWriter* writer, OlderRules*
   std::vector<base::TopicIdPartition> behind = co_await await_goals(job, &goals, Reach::kCopied);
   for (const auto& [id, goal] : late) job->alarm(word::kBehind, goal.name, why_behind(goal));
   for (const base::TopicIdPartition& id : behind) {
+    if (base::planted(base::PlantedBug::kSyncIgnoresLag)) continue;
     job->alarm(word::kBehind, goals.at(id).name, why_behind(goals.at(id)));
   }
   ManifestProof proof{.job = job};

@@ -11,14 +11,12 @@ namespace moldau::backup {
 // Waits until this broker has learned from the store whether its cluster runs on copies of another
 // cluster's disks. It returns early if the store fails.
 rt::Task<> await_store_ownership(Job* job);
-// Makes a cluster on copied disks the store's owner. A cluster that already owns it stays as it is.
-rt::Task<Outcome<void>> take_over_store(Job* job, OlderRules* rules);
+// Makes a cluster that may be a copy the store's owner. A cluster that already owns it stays as it
+// is. Returns false, with findings that say why, if the cluster is behind the store.
+rt::Task<Outcome<bool>> take_over_store(Job* job);
 // Fails if the cluster whose objects a restore is to take over still runs, or cannot be asked. It
 // waits some seconds for that cluster's response.
 rt::Task<Outcome<void>> check_owner_is_gone(Job* job, const OldCluster* old);
-// In a cluster that was started from copied disks, adds a finding for each action of the operator
-// that a topic waits for (see OlderRules::Steps).
-rt::Task<> report_waiting_topics(Job* job, OlderRules* rules);
 // Reports to the operator whether this cluster owns the object store. It adds a finding if the
 // cluster runs on copied disks, or has suspended its deletions in the store because it might.
 // Returns true if it runs on copied disks.

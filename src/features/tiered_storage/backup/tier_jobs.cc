@@ -10,7 +10,6 @@
 #include "apis/security/commit_rights.h"
 #include "apis/security/residency_gate.h"
 #include "backup/job.h"
-#include "backup/older_rules.h"
 #include "backup/reports.h"
 #include "backup/tiered.h"
 #include "base/pool_reserve.h"
@@ -110,32 +109,18 @@ std::optional<Refusal> check_job(const ApiContext& shard, const RequestContext& 
 class TierJobs final : public broker::Feature {
  public:
   TierJobs(broker::BrokerServices& node, cuts::Cuts& cuts)
-      : node_(&node),
-        writer_(node, cuts),
-        rules_(node),
-        changed_(node.loop0()),
-        scope_(node.loop0()) {}
+      : node_(&node), writer_(node, cuts), changed_(node.loop0()), scope_(node.loop0()) {}
 
   void add_apis(broker::ApiTable& table) override;
-  rt::Task<std::expected<void, std::string>> start() override {
-    co_await rules_.start();
-    co_return {};
-  }
-  void caught_up() override { rules_.image_applied(); }
   void began_serving() override { image_applied(); }
-  void image_applied() override {
-    writer_.image_applied();
-    rules_.image_applied();
-  }
+  void image_applied() override { writer_.image_applied(); }
   void stop() override {
     writer_.stop();
-    rules_.stop();
     scope_.stop();
   }
   rt::Task<> join() override {
     co_await scope_.join();
     co_await writer_.join();
-    co_await rules_.join();
   }
   void check_health(broker::Health& health) const override { writer_.check_health(health); }
   rt::Task<broker::MetricFamilies> metrics() override { co_return writer_.metrics(); }
@@ -159,7 +144,6 @@ class TierJobs final : public broker::Feature {
 
   broker::BrokerServices* node_;
   BackupWriter writer_;
-  OlderRules rules_;
   std::map<Key, Running> jobs_;
   base::PoolReserve reserve_;
   rt::Signal changed_;
@@ -171,7 +155,7 @@ rt::Task<> TierJobs::run(Job* job) {
   Outcome<void> outcome;
   switch (static_cast<TierCommand>(request.command)) {
     case TierCommand::kStatus:
-      outcome = co_await report_status(job, &rules_);
+      outcome = co_await report_status(job);
       break;
     case TierCommand::kListClusters:
       outcome = co_await list_clusters(job);
@@ -181,7 +165,7 @@ rt::Task<> TierJobs::run(Job* job) {
       break;
     case TierCommand::kSync:
       job->audit("began a sync of the tier");
-      outcome = co_await sync_cluster(job, &writer_, &rules_);
+      outcome = co_await sync_cluster(job, &writer_);
       break;
     case TierCommand::kRestore:
       outcome = co_await restore_cluster(job, &writer_);

@@ -19,6 +19,7 @@
 #include "tier/names.h"
 #include "tier_host/era_keeper.h"
 #include "tier_host/loop_tier.h"
+#include "tier_host/older_disks.h"
 #include "tier_host/pending_deletions.h"
 #include "tier_host/store_proof.h"
 #include "tier_host/tier_report.h"
@@ -38,8 +39,8 @@ constexpr std::string_view kNeedsOwnLevel =
     "moldau.version does not keep Apache Kafka out of the cluster yet. When all nodes run Moldau, "
     "run `moldau cluster features upgrade moldau.version=9`";
 
-rt::Task<> begin_on_loop(ReplicaManager* replicas) {
-  static_cast<void>(tiered_partitions_of(*replicas));
+rt::Task<> begin_on_loop(ReplicaManager* replicas, OlderDisks* disks) {
+  tiered_partitions_of(*replicas).tier().set_other_disks(disks);
   co_return;
 }
 
@@ -77,9 +78,10 @@ class TierHost final : public Feature {
 
   rt::Task<std::expected<void, std::string>> start() override {
     if (!settings_.enabled || !broker_->config().is_broker) co_return {};
+    disks_ = std::make_unique<OlderDisks>(*broker_, scope_.token());
     for (std::size_t i = 0; i < broker_->shard_count(); ++i) {
       ApiContext& shard = broker_->shard(i);
-      co_await rt::call(loop(), shard.loop(), begin_on_loop(&shard.replicas()));
+      co_await rt::call(loop(), shard.loop(), begin_on_loop(&shard.replicas(), disks_.get()));
     }
     const tiering::Tier& tier = *find_tier(broker_->shard(0).replicas());
     told_ = {
@@ -348,6 +350,7 @@ class TierHost final : public Feature {
   bool outdated_ = false;  // the id or the era has changed since prove() has read it
   StoreProof proof_;
   EraKeeper eras_;
+  std::unique_ptr<OlderDisks> disks_;
   std::string proven_id_;
   tiering::Trouble trouble_;
   tiering::Trouble told_;  // to the loops

@@ -19,7 +19,6 @@
 #include "rt/sync.h"
 #include "tiering/archive.h"
 #include "tiering/downloads.h"
-#include "tiering/original.h"
 #include "tiering/pace.h"
 
 namespace moldau::tiering {
@@ -97,6 +96,16 @@ struct Trouble {
   friend bool operator==(const Trouble&, const Trouble&) = default;
 };
 
+// Older disks may lack records and no step (docs/internals/eras.md). If one of their logs took a
+// commit marker from the store, the other partitions could lack the rest of that transaction.
+class OtherDisks {
+ public:
+  virtual ~OtherDisks() = default;
+  // For a log whose disk has gone back. It succeeds if other disks of the cluster may be current.
+  // Otherwise the cluster begins an era as a copy. Any loop.
+  virtual rt::Task<Result<void>> may_be_current(rt::Loop* loop) = 0;
+};
+
 class Tier {
  public:
   struct Parts {
@@ -130,10 +139,9 @@ class Tier {
   // Returns true if, since its start, the broker has learned from the store whether its disks were
   // rolled back.
   [[nodiscard]] bool has_compared() const { return has_compared_; }
-  // Returns the Original, which answers questions about the cluster from whose disks this one may
-  // have been copied. It is null unless the code for metadata backups has called set_original().
-  [[nodiscard]] Original* original() const { return original_; }
-  void set_original(Original* original) { original_ = original; }
+  // Null in a test that has no broker.
+  [[nodiscard]] OtherDisks* other_disks() const { return other_disks_; }
+  void set_other_disks(OtherDisks* disks) { other_disks_ = disks; }
 
   [[nodiscard]] Downloads& downloads() { return downloads_; }
   [[nodiscard]] Pace& copy_pace() const { return *parts_.copy_pace; }
@@ -146,7 +154,7 @@ class Tier {
   Parts parts_;
   Trouble trouble_;
   bool has_compared_ = false;
-  Original* original_ = nullptr;
+  OtherDisks* other_disks_ = nullptr;
   std::unique_ptr<objects::Store> gate_;
   rt::Signal judged_;
   rt::Semaphore visits_;

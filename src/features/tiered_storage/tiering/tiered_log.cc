@@ -39,19 +39,18 @@ bool is_of_earlier_era(const tier::Manifest& manifest, const Facts& facts) {
 
 // Why a log of a later era may lack stored records below `common` that nobody has given up.
 // Empty if it cannot.
-rt::Task<Result<std::string>> doubt_below(const Tier* tier, base::TopicId topic, Copies copies,
-                                          base::Offset common) {
-  const tier::Manifest* stored = copies.manifest;
-  const base::Offset start = copies.log->log_start_offset();
-  if (stored->start < common && common <= start) {
-    co_return "its leader has deleted their offsets, and may have had other records there";
+std::string doubt_below(const storage::Log& log, const tier::Manifest& stored,
+                        const config::TopicConfig& config, base::Offset common) {
+  const base::Offset start = log.log_start_offset();
+  if (stored.start < common && common <= start) {
+    return "its leader has deleted their offsets, and may have had other records there";
   }
-  // Before a take-over, a log is compacted and cut by the settings of the older disks.
-  const bool has_deleted = stored->start < start || is_cleaner_than(*copies.log, *stored);
-  if (!has_deleted || tier->original() == nullptr) co_return "";
-  const bool kept_more = CO_TRY(co_await tier->original()->has_kept_more(
-      &tier->loop(), {topic, {stored->settings.begin(), stored->settings.end()}}));
-  co_return kept_more ? "the settings of older disks may have deleted some from its leader" : "";
+  // Before a take-over, a log is compacted and cut by settings that may have been the older ones.
+  const bool expired = stored.start < start && config.cleanup_delete &&
+                       (config.cleanup_compact || config.remote_copy_disabled);
+  const bool compacted =
+      is_cleaner_than(log, stored) && (!config.cleanup_compact || config.protection.is_protected());
+  return expired || compacted ? "older settings may have deleted some from its leader" : "";
 }
 
 // Where the transactions begin that are open at the offset, and that this log has not committed.
@@ -553,7 +552,7 @@ rt::Task<Result<tier::Manifest>> TieredLog::cut_to_own(Visit* visit, tier::Manif
   base::Offset common =
       CO_TRY(co_await replaceable_upto(copies, by_epochs, gone_back || was_ahead));
   if (gone_back) {
-    const std::string doubt = CO_TRY(co_await doubt_below(tier_, id_.topic_id, copies, common));
+    const std::string doubt = doubt_below(*log_, stored, visit->config(), common);
     if (!doubt.empty()) CO_TRY(co_await set_aside(visit, stored, stored.start, doubt));
   }
   // An empty manifest has no batch to show that the records below its start were this log's.
@@ -693,7 +692,7 @@ rt::Task<TieredLog::Done> TieredLog::wind_down(Visit* visit) {
       const Copies copies{&tier_->loop(), log_, &visit->store(), &manifest()};
       const bool gone_back = is_of_earlier_era(manifest(), visit->facts);
       base::Offset common = CO_TRY(co_await replaceable_upto(copies, by_epochs, gone_back));
-      if (gone_back && !CO_TRY(co_await doubt_below(tier_, id_.topic_id, copies, common)).empty()) {
+      if (gone_back && !doubt_below(*log_, manifest(), visit->config(), common).empty()) {
         common = manifest().start;
       }
       if (common < manifest().end) common = CO_TRY(co_await with_uncommitted(log_, common));

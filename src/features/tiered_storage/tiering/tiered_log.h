@@ -259,17 +259,15 @@ class TieredLog {
   // tiered_log_begin.cc
   rt::Task<Done> compare_and_begin(Visit* visit, Look* look);
   rt::Task<Done> complete_backup(Visit* visit, Stored* stored);
-  // Continues the log with the newer records in the store. Returns false if the log stays as it is,
-  // because Original::end_for() allows it no further records: it may go only as far as a restore
-  // from the original cluster's backup would.
-  rt::Task<Result<bool>> go_on(Visit* visit, const tier::Manifest* stored, bool acknowledged);
-  rt::Task<Done> begin_from(Visit* visit, tier::Manifest stored, base::Offset end);
+  // Continues the log with the newer records in the store.
+  rt::Task<Done> go_on(Visit* visit, const tier::Manifest* stored, bool acknowledged);
+  rt::Task<Done> begin_from(Visit* visit, tier::Manifest stored);
   rt::Task<Done> keep_what_is_lost(Visit* visit, tier::Manifest stored);
   rt::Task<Result<storage::Seed>> seed_at(Visit* visit, tier::Manifest stored, base::Offset least);
   rt::Task<Result<storage::Seed>> seed_of_leader(Visit* visit, base::Offset least);
   rt::Task<Done> cut_and_begin(Visit* visit, base::Offset end);
-  rt::Task<Done> download(Visit* visit, tier::Manifest stored, base::Offset end);
-  rt::Task<Done> append_stored(Visit* visit, tier::Manifest stored, base::Offset end);
+  rt::Task<Done> download(Visit* visit, tier::Manifest stored);
+  rt::Task<Done> append_stored(Visit* visit, tier::Manifest stored);
 
   Tier* tier_;
   base::TopicIdPartition id_;

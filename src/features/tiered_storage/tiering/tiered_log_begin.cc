@@ -109,11 +109,19 @@ bool may_be_foreign(const Tier& tier, const tier::Manifest& stored, const Facts&
 }
 
 // A copy that has trimmed all its records has no batch to show whose they were. If it went on from
-// the store, its log start would delete the original's records at those offsets.
+// the store after its take-over, its log start would delete the original's records at those
+// offsets.
 bool has_trimmed_its_witnesses(const storage::Log& log, const tier::Manifest& stored,
                                const Facts& facts) {
   return config::begins_between(facts.era_epoch, stored.leader_epoch, facts.epoch) &&
          log.log_start_offset() == log.end_offset() && stored.start < log.log_start_offset();
+}
+
+// The store's newer records are the original's. The ACLs, settings and offsets of older disks do
+// not fit them. A manifest without a leader is this cluster's own restore or fork.
+bool stays_as_it_is(const Tier& tier, const tier::Manifest& stored) {
+  return tier.ownership().era.value_or(config::Era()).is_copy &&
+         stored.leader_epoch != base::kNoLeaderEpoch;
 }
 
 bool can_begin_from(const Stored& stored, const Facts& facts) {
@@ -192,12 +200,13 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   const bool went_on = has_grown || has_trimmed_its_witnesses(*log_, found, visit->facts);
   const bool acknowledged = clean || visit->facts.sole;
   const Copies copies{&tier_->loop(), log_, &visit->store(), &found};
+  const bool may_begin = usable && !stays_as_it_is(*tier_, found);
   bool has_less = false;
-  if (usable && !went_on) has_less = CO_TRY(co_await lacks_records_of(copies, acknowledged));
-  bool begins = usable && (partial || has_less);
+  if (may_begin && !went_on) has_less = CO_TRY(co_await lacks_records_of(copies, acknowledged));
+  const bool begins = may_begin && (partial || has_less);
   if (begins) {
     *look = Look::kMust;
-    begins = CO_TRY(co_await go_on(visit, &found, acknowledged));
+    CO_TRY(co_await go_on(visit, &found, acknowledged));
   } else if (partial) {
     CO_TRY(of_log(co_await log_->truncate_fully_and_start_at(log_->log_start_offset())));
   } else if (usable && found.state == tier::State::kLive) {
@@ -240,44 +249,39 @@ rt::Task<TieredLog::Done> TieredLog::complete_backup(Visit* visit, Stored* store
   co_return Done();
 }
 
-// Only here do records that are newer than its disks get into a copy.
-rt::Task<Result<bool>> TieredLog::go_on(Visit* visit, const tier::Manifest* stored,
-                                        bool acknowledged) {
-  const bool partial = access_.standing() == storage::Standing::kPartial;
-  Original* original = tier_->original();
-  base::Offset end = stored->end;
-  if (original != nullptr) {
-    CO_TRY(co_await original->check_rules(
-        &tier_->loop(), {id_.topic_id, {stored->settings.begin(), stored->settings.end()}}));
-  }
-  const bool foreign = may_be_foreign(*tier_, *stored, visit->facts);
-  // Only synced records are copied, so no crash leaves such a log behind its manifest.
-  const bool unnoticed = !foreign && !trusted_ && access_.standing() == storage::Standing::kKnown &&
-                         log_->options().sync == storage::LogSync::kAck && !log_->lost_from() &&
-                         stored->state == tier::State::kLive;
+rt::Task<TieredLog::Done> TieredLog::go_on(Visit* visit, const tier::Manifest* stored,
+                                           bool acknowledged) {
+  const Facts& facts = visit->facts;
   // A manifest without a leader is this cluster's own restore or fork.
-  if (original != nullptr && stored->leader_epoch != base::kNoLeaderEpoch &&
-      (foreign || unnoticed)) {
-    CO_TRY(of_log(co_await access_.load()));
-    const base::Offset from =
-        tier::common_end(*stored, log_->epochs().entries(), log_->end_offset());
-    const bool intact = !partial && !log_->lost_from() && from == log_->end_offset();
-    end = CO_TRY(co_await original->end_for(
-        &tier_->loop(),
-        {id_, *stored, from, intact && log_->producers().has_open_transactions(), unnoticed}));
-    if (end < stored->end) tier_->loop().mark("log ends at the cut");
-    if (intact && end == from) co_return false;
+  const bool was_led = stored->leader_epoch != base::kNoLeaderEpoch;
+  OtherDisks* disks = tier_->other_disks();
+  const config::Era era = tier_->ownership().era.value_or(config::Era());
+  if (was_led && disks != nullptr &&
+      (!tier_->has_compared() || era.is_copy || era.first_epoch < facts.era_epoch)) {
+    co_return refusal("this broker has not learnt yet whether its cluster is a copy");
   }
-  const Copies copies{&tier_->loop(), log_, &visit->store(), stored};
-  const bool gone_back = acknowledged || visit->facts.era_epoch > base::LeaderEpoch(0);
-  if (!partial) CO_TRY(co_await drop_other_history(copies, gone_back));
-  CO_TRY(co_await begin_from(visit, *stored, end));
-  // Compaction may have removed the values that keys had at the cut. The take-over says so.
-  if (end < stored->end && stored->compacted_upto > log_->last_stable_offset()) {
-    CO_TRY(co_await append_stored(visit, *stored, stored->end));
+  // Only synced records are copied, so no crash leaves such a log behind its manifest.
+  const bool has_gone_back =
+      was_led && !trusted_ && !log_->lost_from() &&
+      access_.standing() == storage::Standing::kKnown &&
+      log_->options().sync == storage::LogSync::kAck && stored->state == tier::State::kLive &&
+      !config::begins_between(facts.era_epoch, stored->leader_epoch, facts.epoch);
+  // The readers of a mirror stop at the cut of its link.
+  if (has_gone_back && disks != nullptr && !config::is_copying(visit->config().link.state)) {
+    const auto producers = co_await producers_at_end(&visit->store(), stored, {});
+    if (!producers && !is_loss(producers.error())) co_return std::unexpected(producers.error());
+    if (producers && producers->commits_end() > log_->end_offset()) {
+      CO_TRY(co_await disks->may_be_current(&tier_->loop()));
+    }
   }
+  if (access_.standing() != storage::Standing::kPartial) {
+    const Copies copies{&tier_->loop(), log_, &visit->store(), stored};
+    CO_TRY(co_await drop_other_history(copies,
+                                       acknowledged || facts.era_epoch > base::LeaderEpoch(0)));
+  }
+  CO_TRY(co_await begin_from(visit, *stored));
   opened_end_ = log_->end_offset();
-  co_return true;
+  co_return Done();
 }
 
 rt::Task<Result<base::Offset>> TieredLog::shared_end() {
@@ -293,13 +297,12 @@ rt::Task<Result<base::Offset>> TieredLog::shared_end() {
                                tier::common_end(stored, log_->epochs().entries(), end));
 }
 
-rt::Task<TieredLog::Done> TieredLog::begin_from(Visit* visit, tier::Manifest stored,
-                                                base::Offset end) {
+rt::Task<TieredLog::Done> TieredLog::begin_from(Visit* visit, tier::Manifest stored) {
   LOG_INFO(tier_->loop().log(), "tier",
            "{topic}-{partition} ends at offset {end}, and goes on at {offset} from the store",
-           visit->facts.topic, id_.partition, log_->end_offset(), end);
+           visit->facts.topic, id_.partition, log_->end_offset(), stored.end);
   tier_->loop().mark("leader begins from the store");
-  if (visit->config().cleanup_compact) co_return co_await download(visit, std::move(stored), end);
+  if (visit->config().cleanup_compact) co_return co_await download(visit, std::move(stored));
   const storage::OffsetRange local{log_->local_log_start_offset(), log_->end_offset()};
   if (local.from < local.upto && stored.state == tier::State::kLive) {
     co_await wait_for_probe(tier_, visit->token());
@@ -316,20 +319,8 @@ rt::Task<TieredLog::Done> TieredLog::begin_from(Visit* visit, tier::Manifest sto
                 visit->facts.topic, id_.partition);
     }
   }
-  // The store knows the producers only between segments, so the log takes the rest as batches.
-  base::Offset border = end;
-  if (end < stored.end) {
-    const auto last = CO_TRY(co_await visit->store().segment_at(&stored, end));
-    if (last) border = std::min(end, last->id.base);
-    stored.start = std::max(stored.start, log_->log_start_offset());
-    if (border <= stored.start) {
-      CO_TRY(co_await download(visit, stored, end));
-      co_return of_log(co_await access_.raise_start(stored.start));
-    }
-  }
-  storage::Seed seed = CO_TRY(co_await seed_at(visit, stored, border));
-  CO_TRY(of_log(co_await access_.begin_at(std::move(seed))));
-  co_return end < stored.end ? co_await append_stored(visit, std::move(stored), end) : Done();
+  storage::Seed seed = CO_TRY(co_await seed_at(visit, stored, stored.end));
+  co_return of_log(co_await access_.begin_at(std::move(seed)));
 }
 
 // For a log that leads as it is. With other replicas it forgets its loss then, and they copy it.
@@ -397,17 +388,16 @@ rt::Task<Result<storage::Seed>> TieredLog::seed_from(base::Offset leader_local_s
   co_return seed;
 }
 
-rt::Task<TieredLog::Done> TieredLog::download(Visit* visit, tier::Manifest stored,
-                                              base::Offset end) {
+rt::Task<TieredLog::Done> TieredLog::download(Visit* visit, tier::Manifest stored) {
   const bool revives_keys = is_compacted_further(*log_, stored);
   CO_TRY(of_log(co_await log_->truncate_fully_and_start_at(stored.start)));
-  CO_TRY(co_await append_stored(visit, std::move(stored), end));
+  CO_TRY(co_await append_stored(visit, std::move(stored)));
   // The cleaner has to remove them again, and never takes the active segment.
   co_return revives_keys && log_->prepared() ? of_log(log_->roll()) : Done();
 }
 
-rt::Task<TieredLog::Done> TieredLog::append_stored(Visit* visit, tier::Manifest stored,
-                                                   base::Offset end) {
+rt::Task<TieredLog::Done> TieredLog::append_stored(Visit* visit, tier::Manifest stored) {
+  const base::Offset end = stored.end;
   const storage::CompactionMarks marks{.compacted_upto = stored.compacted_upto,
                                        .purged_upto = stored.purged_upto};
   CO_TRY(of_log(co_await log_->prepare()));
