@@ -43,6 +43,8 @@ add_test_binary(sim_planted_test TIER sim OPTIMISED
           ${links}/linker/group_copier.cc ${links}/linker/loop_links_cut.cc
           ${src}/platform/config/protection_rules.cc
           ${links}/links/cut_plan.cc ${links}/links/epoch_plan.cc
+          ${links}/links/mirror_plan.cc ${links}/links/settings_plan.cc
+          ${links}/link_verify/verify.cc
   DEPS sim)
 target_compile_definitions(sim_planted_test PRIVATE MOLDAU_PLANTED_BUGS)
 # Optimised in full, these files take longer to compile than all of the test's worlds to run.

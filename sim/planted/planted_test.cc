@@ -152,6 +152,13 @@ INSTANTIATE_TEST_SUITE_P(OfLinks, PlantedBugs,
                                            Plant{PlantedBug::kLinksFromAnywhere, "residency"}));
 
 INSTANTIATE_TEST_SUITE_P(
+    OfAnOperator, PlantedBugs,
+    ::testing::Values(Plant{PlantedBug::kWriterFollowsCopy, "operator", "gave way: "},
+                      Plant{PlantedBug::kStoppedMirrorPassed, "operator", "ahead: "},
+                      Plant{PlantedBug::kTrimTakenForExpiry, "operator", "verify: "},
+                      Plant{PlantedBug::kLinkRaisesLock, "operator", "protection: "}));
+
+INSTANTIATE_TEST_SUITE_P(
     OfAFailover, PlantedBugs,
     ::testing::Values(Plant{PlantedBug::kMarkersNotHeld, "failover", "torn: ", {}, 99},
                       Plant{PlantedBug::kOffsetsAheadOfCut, "failover", "once: "},
