@@ -24,6 +24,7 @@ bool queue_script(ClusterWorld& world) {
   if (!world.run_up_to(6s) || !cluster_script(world) || !world.heal()) return false;
   const auto move = [&] { return load.move_a_follower(world); };
   if (!world.trial().run_for(3s) || !place_by_hand(world, load.topic(), move)) return false;
+  if (!load.stop_a_leader_under_slow_work(world)) return false;
   if (!load.lose_power_at_a_hand_over(world)) return false;
   if (world.rng().chance(1, 3) && !load.stop_state_writes(world)) return false;
   if (!load.finish_and_judge()) return false;

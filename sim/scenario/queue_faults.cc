@@ -58,6 +58,19 @@ bool QueueLoad::stop_state_writes(ClusterWorld& world) {
   return true;
 }
 
+bool QueueLoad::stop_a_leader_under_slow_work(ClusterWorld& world) {
+  using namespace std::chrono_literals;
+  if (!options_.waits) return true;
+  desk_.connections_last_since = trial_->world().now();
+  if (!trial_->run_for(kJobLockTime + up_to(rng_, 1s))) return false;
+  const metadata::Partition partition =
+      world.registration({.topic = topic(), .partition = base::PartitionIndex(0)});
+  if (partition.has_leader()) trial_->stop(server_of(partition.leader));
+  const bool ran = trial_->run_for(2 * kJobLockTime);
+  desk_.connections_last_since = base::kNever;
+  return ran && world.heal();
+}
+
 bool QueueLoad::lose_power_at_a_hand_over(ClusterWorld& world) {
   using namespace std::chrono_literals;
   if (!options_.waits) return true;

@@ -10,9 +10,6 @@
 namespace moldau::sim {
 namespace {
 
-// A fetch that its member has given up may still be served for so long.
-constexpr base::Duration kLostFetchLingers = std::chrono::seconds(20);
-
 std::int64_t queue_millis(base::Instant at) {
   return at.since_start / std::chrono::milliseconds(1);
 }
@@ -79,10 +76,26 @@ void QueueLedger::delivered(const Delivery& delivery) {
   job.count = std::max(job.count, delivery.count);
   job.tenures.push_back({.member = delivery.member,
                          .count = delivery.count,
+                         .asked = delivery.asked,
                          .from = delivery.received,
                          .expires = delivery.asked + delivery.lock_time,
                          .lock_time = delivery.lock_time,
                          .until = delivery.received});
+}
+
+// A later record of its key can only come once this one is finished, so after a further delivery.
+void QueueLedger::worked(const std::string& member, JobPlace place, base::Instant received,
+                         base::Instant until) {
+  if (!rules_.ordered) return;
+  const std::vector<Tenure>& tenures = jobs_[place].tenures;
+  const auto own = std::ranges::find_if(
+      tenures, [&](const Tenure& one) { return one.member == member && one.from == received; });
+  ASSERT(own != tenures.end());
+  for (const Tenure& other : tenures) {
+    if (other.asked <= received || other.from >= std::min(until, own->expires)) continue;
+    complain(place, fmt::format("overtaken at {} ms by {}, while {} worked under its lock",
+                                queue_millis(other.from), other.member, member));
+  }
 }
 
 void QueueLedger::truncated(JobPlace from) {
@@ -141,13 +154,6 @@ bool QueueLedger::extend_tenure(Job& job, const Response& response) {
   return in_time;
 }
 
-bool QueueLedger::may_be_at_limit(const Job& job) const {
-  const base::Instant since =
-      job.tenures.empty() ? base::Instant() : job.tenures.back().from - kLostFetchLingers;
-  const auto unseen = lost_fetches_.end() - std::ranges::lower_bound(lost_fetches_, since);
-  return job.count + unseen >= rules_.delivery_limit;
-}
-
 void QueueLedger::judge_after_outage(JobPlace place, const Job& job) {
   if (!outage_end_ || job.judged) return;
   const auto unseen = lost_fetches_.end() - std::ranges::lower_bound(lost_fetches_, *outage_end_);
@@ -187,11 +193,10 @@ void QueueLedger::judge(const JobLog& log, const std::map<JobPlace, int>& letter
     if (letters.contains(place) || (job.accept_sent && job.binding != client::Verdict::kReject)) {
       continue;
     }
-    if (!job.reject_sent && job.count < rules_.delivery_limit &&
-        (rules_.dead_letters || !may_be_at_limit(job))) {
+    if (!job.reject_sent && job.count < rules_.delivery_limit) {
       complain(place, fmt::format("{} is lost: nobody accepted or rejected it in {} deliveries",
                                   value, job.count));
-    } else if (rules_.dead_letters) {
+    } else if (rules_.dead_letters || !job.reject_sent) {
       complain(place, value + " was given up, and has no dead letter");
     }
   }

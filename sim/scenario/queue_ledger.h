@@ -2,7 +2,8 @@
 // it, and what was confirmed. It finds a record that two members have locked at once in one leader
 // epoch, one that is delivered after a confirmed accept or reject, an aborted one under
 // read_committed, and in the end one that is lost, or has a dead letter wrongly or not at all.
-// In a group that lets records wait, it finds one that comes out of its key's order, or early.
+// In a group that lets records wait, it finds one that comes out of its key's order, or early, and
+// under an order one that any leader hands out while a member still works on it.
 // Instants are the world's. Outside the seam.
 #pragma once
 
@@ -29,7 +30,7 @@ struct JobPlace {
 
 struct QueueRules {
   bool read_committed = false;
-  bool dead_letters = false;
+  bool dead_letters = false;  // also for rejected records; those at the limit always get one
   int delivery_limit = 2;
   bool ordered = false;
   base::Milliseconds64 backoff{0};  // after each failed delivery, or longer
@@ -81,6 +82,10 @@ class QueueLedger {
       : group_(std::move(group)), rules_(rules), problems_(&problems) {}
 
   void delivered(const Delivery& delivery);
+  // The member is through with that delivery, has said nothing of it yet, and has closed no
+  // connection since it asked for it.
+  void worked(const std::string& member, JobPlace place, base::Instant received,
+              base::Instant until);
   // Before it is sent.
   void decided(JobPlace place, client::Verdict verdict);
   void responded(const Response& response);
@@ -109,6 +114,7 @@ class QueueLedger {
   struct Tenure {
     std::string member;
     int count = 0;
+    base::Instant asked;
     base::Instant from;
     base::Instant expires;  // not before
     base::Duration lock_time{0};
@@ -138,7 +144,6 @@ class QueueLedger {
   void check_waits(const Delivery& delivery, const Job& job);
   // Yields whether the member had the lock until the response.
   bool extend_tenure(Job& job, const Response& response);
-  [[nodiscard]] bool may_be_at_limit(const Job& job) const;
   void judge_after_outage(JobPlace place, const Job& job);
   void judge_letter(JobPlace place, int count);
   void complain(JobPlace place, const std::string& text);

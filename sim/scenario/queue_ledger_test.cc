@@ -148,15 +148,26 @@ TEST_F(QueueLedgerTest, FindsAnAbortedRecordOnlyUnderReadCommitted) {
   EXPECT_EQ(found(), "job was delivered, and is aborted or not in the log");
 }
 
-TEST_F(QueueLedgerTest, FindsALostRecordUnlessLostFetchesExplainIt) {
-  ledger_.fetch_lost(at(0));
-  ledger_.delivered(delivery("a", 60'000));
-  ledger_.fetch_lost(at(61'000));
+TEST_F(QueueLedgerTest, WantsALetterAtTheLimitAlsoWithoutATopicOfTheGroup) {
+  ledger_.delivered(delivery("a", 100));
   judge();
   EXPECT_EQ(found(), "job is lost: nobody accepted or rejected it in 1 deliveries");
-  ledger_.fetch_lost(at(62'000));
+  ledger_.delivered(delivery("a", 2000, 3));
   judge();
+  EXPECT_EQ(found(), "job was given up, and has no dead letter");
+  judge({{kJob, 3}});
   EXPECT_EQ(found(), "");
+}
+
+TEST_F(QueueLedgerTest, FindsAnOrderedRecordThatComesAgainWithinItsLock) {
+  use({.delivery_limit = 3, .ordered = true});
+  ledger_.delivered(delivery("a", 100));
+  ledger_.delivered(delivery("b", 1200));
+  ledger_.worked("a", kJob, at(100), at(1500));
+  EXPECT_EQ(found(), "") << "the lock had expired";
+  ledger_.delivered(delivery("c", 1600));
+  ledger_.worked("b", kJob, at(1200), at(1700));
+  EXPECT_EQ(found(), "overtaken at 1600 ms by c, while b worked under its lock");
 }
 
 TEST_F(QueueLedgerTest, WantsADeadLetterForWhatWasGivenUpAndNoOther) {

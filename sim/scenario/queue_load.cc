@@ -13,6 +13,7 @@
 #include "client/group_admin.h"
 #include "client/settings_admin.h"
 #include "client/transactional_producer.h"
+#include "config/letter_keys.h"
 #include "rt/sleep.h"
 #include "sim/scenario/patient_client.h"
 #include "sim/scenario/plan.h"
@@ -26,7 +27,9 @@ using namespace std::chrono_literals;
 constexpr std::int32_t kJobPartitions = 2;
 constexpr std::uint64_t kJobsConfirmedMin = 20;
 constexpr base::Duration kQueueLooksEvery = 20ms;
-constexpr base::Duration kQueueDrainLimit = 2min;
+// For so long no start offset moves. A member that fetches one record at a time needs far longer to
+// finish a topic that others have filled.
+constexpr base::Duration kQueueStallLimit = 2min;
 // Of a tiered topic, while the cluster and the store work.
 constexpr base::Duration kJobsLeaveDisksWithin = 40s;
 
@@ -83,7 +86,6 @@ QueueLoad::QueueLoad(ClusterWorld& world, QueueLoadOptions options, base::Rng rn
       cleanup_(draw_cleanup()),
       desk_(*trial_, topic_name(), options_.tiered),
       scope_(std::make_unique<rt::Scope>(loop())) {
-  // Dead letters show each record that has reached its limit, also by fetches that nobody saw.
   add_group(options_.others_topic ? "guest" : "strict",
             {.read_committed = true, .dead_letters = true, .delivery_limit = 4}, 0s);
   if (options_.others_topic) return;
@@ -338,7 +340,8 @@ rt::Task<QueueLoad::Result> QueueLoad::read_all(client::Cluster* cluster, base::
 
 rt::Task<QueueLoad::Result> QueueLoad::drain(client::Cluster* cluster, base::GroupId group,
                                              std::size_t partitions) {
-  const base::Instant deadline = loop().now() + kQueueDrainLimit;
+  base::Instant deadline = loop().now() + kQueueStallLimit;
+  std::map<base::TopicPartition, base::Offset> reached;
   for (;;) {
     const auto starts =
         co_await client::GroupAdmin(*cluster).committed(group, client::OffsetKind::kShareStart);
@@ -346,6 +349,10 @@ rt::Task<QueueLoad::Result> QueueLoad::drain(client::Cluster* cluster, base::Gro
     std::size_t finished = 0;
     for (const auto& one : starts.value_or(std::vector<client::CommittedOffset>())) {
       finished += one.unfinished == 0 ? 1 : 0;
+      if (base::Offset& start = reached[one.partition]; one.offset > start) {
+        start = one.offset;
+        deadline = loop().now() + kQueueStallLimit;
+      }
       told += fmt::format(" {} starts at {} with a lag of {};", one.partition.to_string(),
                           one.offset.value(), one.unfinished.value_or(-1));
     }
@@ -384,12 +391,19 @@ rt::Task<QueueLoad::Result> QueueLoad::judge(client::Cluster* cluster, Group* gr
         .partition = base::PartitionIndex(job_header_number(letter, "__dlq.errors.partition")),
         .offset = base::Offset(job_header_number(letter, "__dlq.errors.offset"))};
     const int count = job_header_number(letter, "__dlq.errors.delivery.count");
+    if (count == 0) return;  // It tells of a trim.
     group->letters[own] = place;
     letters[place] = std::max(letters[place], count);
     loop().mark(count < rules.delivery_limit ? "dead letter of a rejected record"
                                              : "dead letter at the delivery limit");
   };
-  CO_TRY(co_await read_all(cluster, letters_topic(), false, &unused, take_letter));
+  const base::TopicName topic = rules.dead_letters
+                                    ? letters_topic()
+                                    : base::TopicName(std::string(config::kDefaultLetterTopic));
+  co_await trial_->servers().await_metadata(&loop());
+  if (rules.dead_letters || co_await cluster->topic(topic)) {
+    CO_TRY(co_await read_all(cluster, topic, false, &unused, take_letter));
+  }
   group->ledger.judge(log, letters);
   co_return {};
 }

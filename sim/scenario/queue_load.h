@@ -53,6 +53,8 @@ class QueueLoad {
   [[nodiscard]] bool stop_state_writes(ClusterWorld& world);
   // All nodes lose power just when a key of the ordered group has gone to another member.
   [[nodiscard]] bool lose_power_at_a_hand_over(ClusterWorld& world);
+  // Stops a leader in order, while members hold records for most of their locks.
+  [[nodiscard]] bool stop_a_leader_under_slow_work(ClusterWorld& world);
 
  private:
   using Result = client::ClientResult<void>;

@@ -95,6 +95,7 @@ void QueueWorker::start() {
   node_->restart();
   name_ = node_->name() + "." + std::to_string(node_->incarnation());
   failed_fetches_ = 0;
+  slow_ = rng_.chance(1, 3);
   leaving_ = false;
   ended_ = false;
   client::ClusterOptions cluster = patient_client(desk_->trial().world(), name_);
@@ -133,8 +134,22 @@ rt::Task<> QueueWorker::live() {
   ended_ = true;
 }
 
+rt::Task<> QueueWorker::work_slowly() {
+  co_await rt::sleep_for(loop(), kJobLockTime / 2 + up_to(rng_, kJobLockTime / 2));
+  collect();
+  const base::Instant since = std::max(desk_->connections_last_since, session_lost_at_);
+  for (const client::RecordLock& lock : held_) {
+    if (of_world(lock.acquisition->asked) <= since) continue;
+    ledger_->worked(name_, job_place_of(lock), of_world(lock.acquisition->received),
+                    of_world(loop().now()));
+    if (ledger_->rules().ordered) loop().mark("slow work while a leader stops");
+  }
+}
+
 rt::Task<> QueueWorker::work() {
   using enum client::Verdict;
+  const bool slow = desk_->connections_last_since != base::kNever || (slow_ && !desk_->calm);
+  if (slow && rng_.chance(1, 2)) co_await work_slowly();
   const bool stalls = !desk_->calm && rng_.chance(1, 40);
   for (std::uint64_t left = rng_.chance(1, 40) ? 2 + rng_.below(2) : 0; left > 0; --left) {
     co_await rt::sleep_for(loop(), up_to(rng_, kJobLockTime * 2 / 3));
@@ -187,6 +202,7 @@ void QueueWorker::collect() {
   }
   for (const client::AcknowledgeOutcome& outcome : consumer_->take_outcomes()) take(outcome);
   for (; failed_fetches_ < consumer_->failed_fetches(); ++failed_fetches_) {
+    session_lost_at_ = desk_->trial().world().now();
     ledger_->fetch_lost(desk_->trial().world().now());
   }
 }
@@ -196,6 +212,7 @@ void QueueWorker::take(const client::AcknowledgeOutcome& outcome) {
       !outcome.result && outcome.result.error().code == wire::ErrorCode::kInvalidRecordState;
   if (refused) loop().mark("acknowledgement without a lock refused");
   const bool in_session = outcome.result || refused;
+  if (!in_session) session_lost_at_ = desk_->trial().world().now();
   // Behind one address the session with the leader may have ended, and its locks, while the
   // member's goes on.
   const bool direct = desk_->trial().servers().setup().front == Front::kNone;

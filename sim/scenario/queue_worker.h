@@ -1,6 +1,7 @@
 // QueueWorker is a member of a share group on a machine of its own. It accepts most records,
-// releases, rejects and forgets some, renews its locks, and stalls for longer than they last. All
-// that it sees goes to the group's ledger. Called from outside the loops.
+// releases, rejects and forgets some, renews its locks, and stalls for longer than they last. Some
+// processes are slow, and often use most of a lock. All that it sees goes to the group's ledger.
+// Called from outside the loops.
 #pragma once
 
 #include <chrono>
@@ -42,6 +43,8 @@ class QueueDesk {
   bool calm = false;  // workers neither stall nor forget
   // While no node fails, a new epoch of the same leader counts as the epoch before it.
   bool leaders_stay = false;
+  // Since then the network has cut no connection, and all workers are slow.
+  base::Instant connections_last_since = base::kNever;
 
  private:
   struct Agreement {
@@ -75,6 +78,7 @@ class QueueWorker {
  private:
   rt::Task<> live();
   rt::Task<> work();
+  rt::Task<> work_slowly();
   // What has arrived is held from now on, and responses are told to the ledger.
   void collect();
   void take(const client::AcknowledgeOutcome& outcome);
@@ -95,6 +99,8 @@ class QueueWorker {
   ReplicaWatch::LocalStarts local_starts_;  // of a tiered topic
   base::Instant local_starts_at_;
   std::uint64_t failed_fetches_ = 0;
+  base::Instant session_lost_at_;  // or before
+  bool slow_ = false;
   bool leaving_ = false;
   bool ended_ = false;
 };
