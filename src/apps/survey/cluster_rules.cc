@@ -133,8 +133,12 @@ constexpr HealthRule kHealthRules[] = {
     {broker::HealthKind::kRegistryFailed, Gravity::kDanger,
      "Producers cannot register a new schema.", "remove the cause; the registry goes on by itself"},
     {broker::HealthKind::kDeadLettersWaiting, Gravity::kDanger,
-     "The group gets no new records of these partitions once their locks are used up.",
+     "The group gets no new records of these partitions once too many letters wait.",
      "remove the cause; the broker goes on by itself"},
+    {broker::HealthKind::kShareWaitingLimit, Gravity::kDanger,
+     "Later records of these partitions wait too, even if they are due and their key is free.",
+     "see why records wait with `moldau group describe`. Repair the failing key, add members or "
+     "partitions, or give jobs for much later their own topic. Add memory if that is short"},
     {broker::HealthKind::kTierStore, Gravity::kDanger,
      "While the store fails, nothing is copied and no local record of a tiered topic is deleted, "
      "so the disks fill. Consumers of older records wait. While deletions are on hold, expired and "

@@ -1,4 +1,4 @@
-// Each operation is one pass over the ranges. The limit of locks bounds their number.
+// Each operation is one pass over the ranges. kStoredRangesMax bounds their number.
 #include "share/deliveries.h"
 
 #include <algorithm>
@@ -19,6 +19,9 @@ struct Span {
 };
 
 constexpr base::Offset kNoEnd{std::numeric_limits<std::int64_t>::max()};
+
+// Under an order, keys that are ahead wait for a record that a member has had for less than this.
+constexpr base::Duration kJustAcquiredTime = std::chrono::milliseconds(50);
 
 // Holds the inherited locks. No request has an empty member id, and no session has this id.
 const std::shared_ptr<const Holder>& earlier_holder() {
@@ -62,48 +65,64 @@ class Deliveries::Picker {
       : rules_(&deliveries.rules_),
         batches_(stretch.batches),
         terms_(&terms),
-        // A plan has nothing beyond the window.
-        untouched_(rules_->is_scheduled() ? kNoEnd : deliveries.end()),
-        room_(rules_->locks_max - deliveries.in_flight_),
+        at_(from),
+        stretch_end_(stretch.offsets.end),
+        upto_(std::min(stretch_end_, deliveries.horizon_.value_or(kNoEnd))),
+        room_(rules_->locks_max - deliveries.locked_),
         batch_(std::ranges::partition_point(
-            batches_, [from](const LogBatch& batch) { return batch.offsets.end <= from; })) {}
+            batches_, [from](const LogBatch& batch) { return batch.offsets.end <= from; })),
+        removed_(std::ranges::partition_point(
+                     stretch.removed, [from](const Offsets& gap) { return gap.end <= from; }),
+                 stretch.removed.end()) {}
 
   // False when it takes nothing further.
   bool offer(Offsets offsets, std::int16_t count) {
-    for (base::Offset at = offsets.first; at < offsets.end; at = picks.back().offsets.end) {
-      while (batch_ != batches_.end() && batch_->offsets.end <= at) ++batch_;
-      if (batch_ == batches_.end()) {
-        picks.push_back({{at, offsets.end}});
-      } else if (batch_->offsets.first > at) {
-        picks.push_back({{at, std::min(offsets.end, batch_->offsets.first)}});
-      } else if (!is_for_members(*batch_)) {
-        picks.push_back({{at, std::min(offsets.end, batch_->offsets.end)}, false, batch_->awaited});
-      } else if (!take({at, std::min(offsets.end, batch_->offsets.end)}, count)) {
+    const base::Offset end = std::min(offsets.end, upto_);
+    for (at_ = std::max(at_, offsets.first); at_ < end; at_ = picks.back().offsets.end) {
+      while (batch_ != batches_.end() && batch_->offsets.end <= at_) ++batch_;
+      while (!removed_.empty() && removed_.front().end <= at_) removed_ = removed_.subspan(1);
+      if (const std::optional<base::Offset> gap_end = end_of_gap()) {
+        picks.push_back({{at_, std::min(*gap_end, stretch_end_)}});
+        continue;
+      }
+      const base::Offset records_end =
+          std::min({end, batch_->offsets.end, removed_.empty() ? kNoEnd : removed_.front().first});
+      if (batch_->awaited) {
+        picks.push_back({{at_, records_end}, false, true});
+      } else if (!take({at_, records_end}, count)) {
         acquisition.complete = true;
         return false;
       }
     }
-    return true;
+    return offsets.end < upto_;
   }
 
   std::vector<Pick> picks;
   Acquisition acquisition;
 
  private:
-  // As in Kafka a member gets a marker, and acknowledges it as a gap. librdkafka does not if the
-  // marker comes alone, so it would go through all back-offs.
-  [[nodiscard]] bool is_for_members(const LogBatch& batch) const {
-    return batch.deliverable && !batch.awaited && !(batch.marker && rules_->lets_records_wait());
+  // Nothing when at_ has a record, or may get one. Kafka leaves most such offsets to the member,
+  // but librdkafka acknowledges none of a response that has no record.
+  [[nodiscard]] std::optional<base::Offset> end_of_gap() const {
+    if (batch_ == batches_.end()) return stretch_end_;
+    if (batch_->offsets.first > at_) return batch_->offsets.first;
+    if (batch_->awaited) return std::nullopt;
+    if (!batch_->deliverable || batch_->marker) return batch_->offsets.end;
+    if (!removed_.empty() && removed_.front().contains(at_)) return removed_.front().end;
+    return std::nullopt;
+  }
+
+  [[nodiscard]] bool is_last(std::int16_t count) const {
+    return count > 0 && count >= rules_->delivery_count_limit - 1;
   }
 
   // A record that keeps failing may be what crashes its consumer. It travels with fewer and fewer
   // others, so that they do not reach the delivery limit with it. Nothing for all other records.
   [[nodiscard]] std::optional<std::int64_t> company_max(std::int16_t count) const {
     constexpr std::int32_t kShiftMax = 62;
-    const std::int32_t limit = rules_->delivery_count_limit;
-    const std::int32_t suspect_from = std::max(2, (limit + 1) / 2);
+    if (is_last(count)) return 1;
+    const std::int32_t suspect_from = std::max(2, (rules_->delivery_count_limit + 1) / 2);
     if (count < suspect_from) return std::nullopt;
-    if (count >= limit - 1) return 1;
     const std::int64_t part =
         batch_->offsets.size() >> std::min(count - suspect_from + 1, kShiftMax);
     return std::max<std::int64_t>(part, 1);
@@ -118,13 +137,12 @@ class Deliveries::Picker {
   bool take(Offsets offsets, std::int16_t count) {
     const auto place = static_cast<std::size_t>(batch_ - batches_.begin());
     const bool new_batch = acquisition.batches.empty() || acquisition.batches.back() != place;
-    const bool fresh = offsets.first >= untouched_;
-    if ((new_batch && !fits_batch()) || (fresh && room_ <= 0)) return false;
+    if ((new_batch && !fits_batch()) || room_ <= 0) return false;
     const std::optional<std::int64_t> company = company_max(count);
     if (company && (terms_->has_records || acquisition.records > 0)) return false;
+    if (is_last(count) && terms_->has_others) return false;
     std::int64_t size = std::min(offsets.size(), company.value_or(offsets.size()));
-    if (terms_->strict) size = std::min(size, terms_->records_max - acquisition.records);
-    if (terms_->strict && fresh) size = std::min(size, room_);
+    if (terms_->strict) size = std::min({size, terms_->records_max - acquisition.records, room_});
     if (size <= 0) return false;
     const Acquired taken{{offsets.first, offsets.first + size},
                          static_cast<std::int16_t>(std::min(count, kCountMax) + 1)};
@@ -137,16 +155,20 @@ class Deliveries::Picker {
       acquisition.carried += batch_->offsets.size();
       acquisition.upto = batch_->offsets.end;
     }
-    if (fresh) room_ -= size;
+    room_ -= size;
+    acquisition.alone = is_last(count);
     return !company && size == offsets.size();
   }
 
   const Rules* rules_;
   std::span<const LogBatch> batches_;
   const AcquireTerms* terms_;
-  base::Offset untouched_;
+  base::Offset at_;
+  base::Offset stretch_end_;
+  base::Offset upto_;
   std::int64_t room_;
   std::span<const LogBatch>::iterator batch_;
+  std::span<const Offsets> removed_;
 };
 
 bool Deliveries::Range::continues(const Range& before) const {
@@ -163,7 +185,7 @@ void Deliveries::Range::give_back() {
 }
 
 Deliveries::Deliveries(const Stored& stored, const Rules& rules, base::Instant now)
-    : rules_(rules), start_(stored.start) {
+    : rules_(rules), start_(stored.start), now_(now) {
   for (const StoredRange& range : disjoint_ranges(stored)) {
     // Acquisitions are not stored, so the offsets of a gap were in flight: they are available.
     if (end() < range.offsets.first) ranges_.push_back({end(), range.offsets.first});
@@ -203,13 +225,23 @@ void Deliveries::set_rules(const Rules& rules) {
     range.deadline =
         range.deadline + (rules.backoff_after(range.count) - rules_.backoff_after(range.count));
   }
+  if (rules.ordered != rules_.ordered || rules.delay.has_value() != rules_.delay.has_value()) {
+    schedule_ = {};
+  }
   rules_ = rules;
-  if (!rules_.is_scheduled()) schedule_ = {};
   tidy();
 }
 
 Waiting Deliveries::waiting() const {
-  return {.backoff = backing_off_, .delay = plan_.waiting.delay, .key = plan_.waiting.key};
+  Waiting waiting = schedule_.waiting();
+  waiting.backoff = backing_off_;
+  return waiting;
+}
+
+bool Deliveries::set_short_of_memory(bool is_short) {
+  if (std::exchange(short_of_memory_, is_short) == is_short) return false;
+  tidy();
+  return true;
 }
 
 std::optional<base::Instant> Deliveries::locked_at(std::string_view member) const {
@@ -222,16 +254,25 @@ std::optional<base::Instant> Deliveries::locked_at(std::string_view member) cons
   return latest;
 }
 
-std::optional<base::Offset> Deliveries::next_offset() const {
+std::optional<base::Offset> Deliveries::next_offset(base::Offset from) const {
+  const auto ready = std::ranges::partition_point(
+      plan_.ready, [from](const Unfinished& part) { return part.offsets.end <= from; });
+  if (ready != plan_.ready.end()) return std::max(ready->offsets.first, from);
   if (!plan_.ready.empty()) return plan_.ready.front().offsets.first;
   if (rules_.is_scheduled()) return plan_.unknown;
-  if (first_available_) return first_available_;
-  if (in_flight_ >= rules_.locks_max) return std::nullopt;
-  return end();
+  const base::Offset next = first_available_.value_or(end());
+  if (locked_ >= rules_.locks_max || next >= horizon_.value_or(kNoEnd)) return std::nullopt;
+  return next;
 }
 
 template <class Item, class Change>
 void Deliveries::change_ranges(std::span<const Item> items, Change change) {
+  split_ranges(items, change);
+  tidy();
+}
+
+template <class Item, class Change>
+void Deliveries::split_ranges(std::span<const Item> items, Change change) {
   std::vector<Range> changed;
   changed.reserve(ranges_.size() + 2);
   auto item = items.begin();
@@ -249,27 +290,28 @@ void Deliveries::change_ranges(std::span<const Item> items, Change change) {
     }
   }
   ranges_ = std::move(changed);
-  tidy();
 }
 
 Acquisition Deliveries::acquire(const Stretch& stretch, const AcquireTerms& terms) {
-  const std::optional<base::Offset> from = next_offset();
+  const std::optional<base::Offset> from = next_offset(stretch.offsets.first);
   if (!from || !stretch.offsets.contains(*from)) return {};
   if (*from < terms.from) return {.ranges = {}, .batches = {}, .complete = true};
   Picker picker(*this, stretch, terms, *from);
   const base::Offset upto = stretch.offsets.end;
   for (const Unfinished& ready : plan_.ready) {
-    if (!picker.offer({ready.offsets.first, std::min(ready.offsets.end, upto)}, ready.count)) break;
+    if (!picker.offer(ready.offsets, ready.count)) break;
   }
   bool more = !rules_.is_scheduled();
   for (auto range = ranges_.begin(); more && range != ranges_.end(); ++range) {
     if (range->state != State::kAvailable || range->awaited || range->backs_off()) continue;
-    more = picker.offer({range->first, std::min(range->end, upto)}, range->count);
+    more = picker.offer({range->first, range->end}, range->count);
   }
   if (more) picker.offer({end(), upto}, 0);
   if (picker.picks.empty()) return std::move(picker.acquisition);
   if (end() < upto) ranges_.push_back({end(), upto});
   change_ranges<Picker::Pick>(picker.picks, [&](Range& range, const Picker::Pick& pick) {
+    // A gap may reach beyond the offsets that were offered.
+    if (range.state != State::kAvailable || range.awaited) return;
     range.awaited = pick.awaited;
     if (!pick.delivers) return settle(range, pick.awaited ? State::kAvailable : State::kArchived);
     range.count = static_cast<std::int16_t>(std::min(range.count, kCountMax) + 1);
@@ -280,55 +322,24 @@ Acquisition Deliveries::acquire(const Stretch& stretch, const AcquireTerms& term
   return std::move(picker.acquisition);
 }
 
-void Deliveries::learn(const Outline& outline) {
+void Deliveries::learn(const Outline& outline, std::size_t runs_max) {
   if (!plan_.unknown || !outline.offsets.contains(*plan_.unknown)) return;
-  base::Offset at = *plan_.unknown;
-  schedule_.learn(outline, at);
+  const Offsets unknown{*plan_.unknown, outline.offsets.end};
+  // These come first, or a plan would take them for offsets without a record.
   for (const Offsets& awaited : outline.awaited) await(awaited);
-  std::vector<Span> gaps;
-  for (const RecordOutline& record : outline.records) {
-    if (at < record.offset) gaps.push_back({{at, record.offset}});
-    at = std::max(at, record.offset + 1);
-  }
-  if (at < outline.offsets.end) gaps.push_back({{at, outline.offsets.end}});
-  if (end() < outline.offsets.end) ranges_.push_back({end(), outline.offsets.end});
-  change_ranges<Span>(gaps, [this](Range& range, const Span&) {
-    if (range.state == State::kAvailable && !range.awaited) settle(range, State::kArchived);
-  });
+  schedule_.learn(outline, unfinished_among(unknown), rules_, time_, runs_max);
+  tidy();
 }
 
 void Deliveries::forget_outlines() {
   schedule_ = {};
-  make_plan();
-}
-
-std::vector<Offsets> Deliveries::seen_unfinished() const {
-  std::vector<Offsets> unfinished;
-  for (const Range& range : ranges_) {
-    if (!is_settled(range.state) && !range.awaited) unfinished.push_back({range.first, range.end});
-  }
-  if (end() < seen_end()) unfinished.push_back({end(), seen_end()});
-  return unfinished;
-}
-
-bool Deliveries::pass_removed(std::span<const Offsets> removed) {
-  if (removed.empty()) return false;
-  std::vector<Span> gaps;
-  gaps.reserve(removed.size());
-  for (const Offsets& offsets : removed) gaps.push_back({offsets});
-  if (end() < removed.back().end) ranges_.push_back({end(), removed.back().end});
-  bool held = false;
-  change_ranges<Span>(gaps, [&](Range& range, const Span&) {
-    held = held || range.state == State::kAcquired;
-    if (range.state == State::kAvailable && !range.awaited) settle(range, State::kArchived);
-  });
-  return held;
+  tidy();
 }
 
 bool Deliveries::set_time(base::Timestamp time) {
   const bool went_back = time < std::exchange(time_, time);
   const bool is_due = plan_.next_due && *plan_.next_due <= time;
-  if (went_back || is_due) make_plan();
+  if (went_back || is_due) tidy();
   return is_due;
 }
 
@@ -346,6 +357,7 @@ bool Deliveries::deliver(const Holder& holder, std::span<const Acquired> ranges,
     if (range.is_reserved_for(holder)) missing -= range.size();
   }
   if (missing != 0) return false;
+  now_ = now;
   for (Range& range : ranges_) {
     if (!range.is_reserved_for(holder)) continue;
     range.deadline = now + rules_.lock_duration;
@@ -427,6 +439,7 @@ std::expected<void, Refusal> Deliveries::acknowledge(std::string_view member,
 }
 
 void Deliveries::settle(Range& range, State state) {
+  if (is_settled(state) && !is_settled(range.state)) schedule_.finish({range.first, range.end});
   range.state = state;
   range.version = ++version_;
   range.holder = nullptr;
@@ -458,6 +471,7 @@ void Deliveries::release(std::uint64_t session, base::Instant now) {
 }
 
 bool Deliveries::expire(base::Instant now) {
+  now_ = now;
   if (now < wake_at_) return false;
   for (Range& range : ranges_) {
     if (range.deadline > now) continue;
@@ -494,13 +508,17 @@ void Deliveries::await(Offsets offsets) {
   if (end() < offsets.end) ranges_.push_back({end(), offsets.end});
   const std::array lacking{Span{offsets}};
   change_ranges<Span>(lacking, [](Range& range, const Span&) {
+    if (range.state == State::kAcquired) {
+      range.give_back();
+      range.deadline = base::kNever;
+    }
     range.awaited = range.state == State::kAvailable || range.state == State::kArchiving;
   });
 }
 
 bool Deliveries::stop_awaiting(base::Offset from) {
   if (awaited_upto_ <= from) return false;
-  schedule_.forget(from);
+  schedule_ = {};
   const std::array decided{Span{{from, awaited_upto_}}};
   change_ranges<Span>(decided, [](Range& range, const Span&) { range.awaited = false; });
   touch();
@@ -588,28 +606,58 @@ void Deliveries::count(const Range& range) {
   wake_at_ = std::min(wake_at_, range.deadline);
 }
 
-void Deliveries::make_plan() {
-  plan_ = {};
-  if (!rules_.is_scheduled()) return;
+std::vector<Unfinished> Deliveries::unfinished_among(Offsets offsets) const {
   using enum Unfinished::Kind;
   std::vector<Unfinished> unfinished;
   unfinished.reserve(ranges_.size() + 1);
-  Rules rules = rules_;
-  rules.locks_max -= excess_letters_;
+  const auto add = [&](const Range& range, Unfinished::Kind kind) {
+    const Offsets part{std::max(range.first, offsets.first), std::min(range.end, offsets.end)};
+    if (part.first < part.end) unfinished.push_back({part, range.count, kind});
+  };
+  const base::Instant just_now = now_ + (rules_.lock_duration - kJustAcquiredTime);
   for (const Range& range : ranges_) {
-    if (is_settled(range.state)) continue;
-    const bool busy = range.state == State::kAcquired || range.backs_off();
-    unfinished.push_back({{range.first, range.end},
-                          range.count,
-                          range.awaited ? kAwaited : (busy ? kBusy : kAvailable)});
+    if (range.state == State::kAcquired) {
+      add(range, range.deadline > just_now ? kJustAcquired : kBusy);
+    } else if (range.state == State::kAvailable) {
+      add(range, range.awaited ? kAwaited : (range.backs_off() ? kBusy : kAvailable));
+    }
   }
-  unfinished.push_back({{end(), kNoEnd}});
-  plan_ = schedule_.plan(unfinished, rules, time_);
+  add({end(), kNoEnd}, kAvailable);
+  return unfinished;
 }
 
-void Deliveries::tidy() {
+void Deliveries::make_plan() {
+  plan_ = {};
+  if (!rules_.is_scheduled()) return;
+  const std::vector<Unfinished> unfinished = unfinished_among({start_, horizon_.value_or(kNoEnd)});
+  plan_ = schedule_.plan(unfinished, rules_.locks_max - locked_, rules_, time_);
+  const auto is_just_acquired = [](const Unfinished& part) {
+    return part.kind == Unfinished::Kind::kJustAcquired;
+  };
+  if (plan_.paced && std::ranges::any_of(unfinished, is_just_acquired)) {
+    wake_at_ = std::min(wake_at_, now_ + kJustAcquiredTime);
+  }
+}
+
+// Letters that wait count too, since they are what may have piled up.
+void Deliveries::find_horizon() {
+  horizon_.reset();
+  if (stored_ranges_ < kStoredRangesMax && !short_of_memory_) return;
+  std::int64_t room = rules_.locks_max;
+  for (const Range& range : ranges_) {
+    if (is_complete(range.state) || range.awaited) continue;
+    if (range.size() >= room) {
+      horizon_ = range.first + room;
+      return;
+    }
+    room -= range.size();
+  }
+  horizon_ = end() + room;
+}
+
+void Deliveries::join_ranges() {
   first_available_.reset();
-  in_flight_ = locked_ = archiving_ = backing_off_ = excess_letters_ = 0;
+  locked_ = archiving_ = backing_off_ = 0;
   has_retries_ = false;
   awaited_upto_ = base::Offset(0);
   wake_at_ = base::kNever;
@@ -617,31 +665,17 @@ void Deliveries::tidy() {
          ranges_.back().count == 0 && !ranges_.back().awaited) {
     ranges_.pop_back();
   }
-  const bool waits = rules_.lets_records_wait();
   std::size_t kept = 0;
-  std::size_t letter_ranges = 0;
-  bool before_work = true;  // no range so far is for a member to finish
+  stored_ranges_ = 0;
   for (Range& range : ranges_) {
     if (kept == 0 && is_complete(range.state)) {
       start_ = range.end;
       continue;
     }
     count(range);
-    before_work =
-        before_work && (is_settled(range.state) || range.awaited) && kept < kRangesBehindLettersMax;
-    // Offsets without a record take no lock, or one aborted transaction could use all of them.
-    bool takes_locks = !range.has_no_record() && !before_work;
-    // One record that waits would otherwise stop its partition.
-    if (waits) takes_locks = !is_settled(range.state);
-    if (waits && range.state == State::kArchiving && ++letter_ranges > kRangesBehindLettersMax) {
-      excess_letters_ += range.size();
-      takes_locks = true;
-    }
-    if (takes_locks && !range.awaited) in_flight_ += range.size();
     // A record may wait, and a replica be away, for days. The coordinator keeps the higher count
     // and state, so it joins these ranges too.
-    if ((waits || (before_work && awaited_upto_ > start_)) && is_complete(range.state) &&
-        is_complete(ranges_[kept - 1].state)) {
+    if (is_complete(range.state) && is_complete(ranges_[kept - 1].state)) {
       Range& before = ranges_[kept - 1];
       range.state = before.state = std::max(range.state, before.state);
       range.count = before.count = std::max(range.count, before.count);
@@ -649,12 +683,27 @@ void Deliveries::tidy() {
     if (kept > 0 && range.continues(ranges_[kept - 1])) {
       ranges_[kept - 1].end = range.end;
       ranges_[kept - 1].version = std::max(ranges_[kept - 1].version, range.version);
-    } else if (&range != &ranges_[kept++]) {
-      ranges_[kept - 1] = std::move(range);
+      continue;
     }
+    if (range.state != State::kAvailable || range.count > 0) ++stored_ranges_;
+    if (&range != &ranges_[kept++]) ranges_[kept - 1] = std::move(range);
   }
   ranges_.resize(kept);
-  make_plan();
+}
+
+void Deliveries::tidy() {
+  for (;;) {
+    join_ranges();
+    find_horizon();
+    make_plan();
+    if (plan_.empty.empty()) return;
+    std::vector<Span> gaps;
+    gaps.reserve(plan_.empty.size());
+    for (const Offsets& offsets : plan_.empty) gaps.push_back({offsets});
+    if (end() < gaps.back().offsets.end) ranges_.push_back({end(), gaps.back().offsets.end});
+    split_ranges<Span>(gaps,
+                       [this](Range& range, const Span&) { settle(range, State::kArchived); });
+  }
 }
 
 }  // namespace moldau::share

@@ -26,9 +26,10 @@
 
 namespace moldau::share {
 
-// Finished ranges behind a dead letter that waits. So many take no locks, and the queue goes on.
-// Behind awaited offsets they are joined, and do not reach this number.
-inline constexpr std::size_t kRangesBehindLettersMax = 2000;
+// The ranges of offsets that a share partition may have in its stored state. From there on it
+// delivers only among its first `locks_max` unfinished records, which adds at most twice as many
+// ranges. Each release's coordinator takes 40,000.
+inline constexpr std::size_t kStoredRangesMax = 20'000;
 
 // Each request has its own.
 struct Holder {
@@ -49,6 +50,7 @@ struct LogBatch {
 struct Stretch {
   Offsets offsets;
   std::span<const LogBatch> batches;
+  std::span<const Offsets> removed{};  // in sparse batches, without a record; ascending
 };
 
 struct AcquireTerms {
@@ -59,6 +61,7 @@ struct AcquireTerms {
   std::size_t bytes_max = 0;
   bool first_may_exceed = false;  // bytes_max does not keep the first batch out
   bool has_records = false;       // of this partition, for the same response
+  bool has_others = false;        // of any partition
   base::Offset from{0};           // the batches of that response end here, and must ascend
 };
 
@@ -79,6 +82,7 @@ struct Acquisition {
   std::int64_t carried = 0;  // the offsets of its batches, acquired or not
   std::size_t bytes = 0;
   bool complete = false;  // a further stretch must not be added to it
+  bool alone = false;     // a record's last delivery: the response must get no other record
   base::Offset upto{0};   // where its last batch ends
 };
 
@@ -116,9 +120,18 @@ class Deliveries {
   [[nodiscard]] base::Offset start() const { return start_; }
   // No offset from here on has been delivered.
   [[nodiscard]] base::Offset end() const { return ranges_.empty() ? start_ : ranges_.back().end; }
-  // Where the next acquisition begins, or else unknown_offset(). Nothing while the locks are used
-  // up, or all records of the window wait.
-  [[nodiscard]] std::optional<base::Offset> next_offset() const;
+  // Where the next acquisition begins, or else unknown_offset(). With order or delay it prefers a
+  // record from `from` on. Nothing while the locks are used up, or all before horizon() wait.
+  [[nodiscard]] std::optional<base::Offset> next_offset(base::Offset from = base::Offset(0)) const;
+  // With order or delay: where the last record ends that may be acquired now.
+  [[nodiscard]] base::Offset ready_end() const {
+    return plan_.ready.empty() ? start_ : plan_.ready.back().offsets.end;
+  }
+  // Nothing is acquired from this offset on, because the ranges are too many.
+  [[nodiscard]] std::optional<base::Offset> horizon() const { return horizon_; }
+  [[nodiscard]] std::size_t stored_ranges() const { return stored_ranges_; }
+  // While that holds, there is a horizon also below kStoredRangesMax. True when it has changed.
+  bool set_short_of_memory(bool is_short);
   [[nodiscard]] std::int64_t locked() const { return locked_; }
   [[nodiscard]] std::int64_t archiving() const { return archiving_; }
   [[nodiscard]] base::Instant wake_at() const { return wake_at_; }
@@ -130,18 +143,11 @@ class Deliveries {
 
   // With order or delay, no record from this offset on is acquired before learn() has had it.
   [[nodiscard]] std::optional<base::Offset> unknown_offset() const { return plan_.unknown; }
-  // Also archives the offsets without a record. It ignores an outline that lacks unknown_offset().
-  void learn(const Outline& outline);
+  // It ignores an outline that lacks unknown_offset(), and what does not fit into so many runs.
+  void learn(const Outline& outline, std::size_t runs_max = kScheduledRunsMax);
   // The log will show other records than those that were learned.
   void forget_outlines();
   [[nodiscard]] const Schedule& schedule() const { return schedule_; }
-  // No offset from here on has been delivered or learned.
-  [[nodiscard]] base::Offset seen_end() const { return std::max(end(), schedule_.end()); }
-  // The offsets below seen_end() that members have still to finish. They ascend.
-  [[nodiscard]] std::vector<Offsets> seen_unfinished() const;
-  // Archives the available ones of these offsets, whose records are gone. True when a member holds
-  // one of the others, which may so become available.
-  bool pass_removed(std::span<const Offsets> removed);
   // The cluster's time, for the delay. It may go back. True when a record has become due.
   bool set_time(base::Timestamp time);
   [[nodiscard]] std::optional<base::Timestamp> next_due() const { return plan_.next_due; }
@@ -165,11 +171,12 @@ class Deliveries {
                                                          base::Instant now);
   // What is only reserved for the session is given back.
   void release(std::uint64_t session, base::Instant now);
-  // Ends locks and back-offs. True when it has ended any.
+  // Ends locks and back-offs. True when it may have ended any.
   bool expire(base::Instant now);
   void pass_log_start(base::Offset log_start);
   // The log lacks these records, and another replica may have them. They stay unfinished, also in
-  // the stored state, and hold up no others: no acquisition and no dead letter asks for them.
+  // the stored state, and hold up no others: no acquisition and no dead letter asks for them. Their
+  // locks end, and those deliveries do not count.
   void await(Offsets offsets);
   // The log now has all that it will get from this offset on. True when some of that was awaited.
   bool stop_awaiting(base::Offset from);
@@ -227,9 +234,16 @@ class Deliveries {
   void settle(Range& range, State state);
   void unlock(Range& range, base::Instant now);
   void begin_backoff(Range& range, base::Instant now) const;
-  // Moves the start offset, joins equal ranges, and counts. After each change.
+  // After each change.
   void tidy();
+  // Moves the start offset, joins equal ranges, and counts.
+  void join_ranges();
   void count(const Range& range);
+  void find_horizon();
+  // Calls change(part, item) as change_ranges() does, and leaves tidy() to the caller.
+  template <class Item, class Change>
+  void split_ranges(std::span<const Item> items, Change change);
+  [[nodiscard]] std::vector<Unfinished> unfinished_among(Offsets offsets) const;
   void make_plan();
 
   Rules rules_;
@@ -241,14 +255,16 @@ class Deliveries {
   Tally tally_;
   Schedule schedule_;  // empty without order and delay
   base::Timestamp time_{0};
+  base::Instant now_;  // of the last expire() or deliver()
+  bool short_of_memory_ = false;
   // These follow from the ranges.
   Plan plan_;
   std::optional<base::Offset> first_available_;
-  std::int64_t in_flight_ = 0;  // what counts against the limit of locks
+  std::optional<base::Offset> horizon_;
+  std::size_t stored_ranges_ = 0;
   std::int64_t locked_ = 0;
   std::int64_t archiving_ = 0;
   std::int64_t backing_off_ = 0;
-  std::int64_t excess_letters_ = 0;  // of in_flight_, when records may wait
   bool has_retries_ = false;
   base::Offset awaited_upto_{0};
   base::Instant wake_at_ = base::kNever;

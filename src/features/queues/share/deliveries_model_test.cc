@@ -1,6 +1,7 @@
 // Deliveries against a model with one entry for each offset, under a seed: members acquire and
 // acknowledge, locks expire, writes fail or arrive late, the log's start moves, and leaders crash.
 // Records have keys and timestamps, and the settings for back-off, order and delay change.
+// The log has holes, aborted batches, markers and compacted batches, and memory gets short.
 // share_planted_test compiles this again, and shows that the model finds planted bugs.
 #include <algorithm>
 #include <array>
@@ -52,11 +53,16 @@ class ShareModel {
     const std::uint64_t keys = 2 + rng_.below(30);
     for (base::Offset at(0); at.value() < kModelOffsets;) {
       const Offsets offsets{at, at + rng_.between(1, 9)};
-      const std::uint64_t kind = rng_.below(8);
-      if (kind != 0 || offsets.end.value() >= kModelOffsets)
-        log_.push_back({offsets, 10, kind > 1});
+      const std::uint64_t kind = rng_.below(10);
+      if (kind != 0 || offsets.end.value() >= kModelOffsets) {
+        log_.push_back({offsets, 10, kind > 1, false, kind == 2, kind == 3});
+      }
       for (; at < offsets.end; at += 1) {
-        if (kind <= 1) continue;
+        if (kind <= 2) continue;
+        if (kind == 3 && rng_.below(2) == 0) {
+          removed_.push_back({at, at + 1});
+          continue;
+        }
         records_[at].key = rng_.below(keys);
         records_[at].timestamp = base::Timestamp(rng_.between(0, 300 * at.value() + 20'000));
       }
@@ -137,6 +143,7 @@ class ShareModel {
   }
 
   void change_settings() {
+    deliveries_.set_short_of_memory(rng_.below(4) == 0);
     if (!waits_) return;
     for (auto& [at, record] : records_) {
       if (!backs_off(record)) record.failed_at.reset();
@@ -160,27 +167,28 @@ class ShareModel {
       if (!outline.offsets.contains(at)) continue;
       outline.records.push_back({at, record.timestamp, record.key});
     }
-    deliveries_.learn(outline);
+    const std::size_t few = deliveries_.schedule().size() + rng_.below(4);
+    deliveries_.learn(outline, rng_.below(4) == 0 ? few : kScheduledRunsMax);
   }
 
-  // The next acquisition begins at the first record of the window that nothing makes wait.
+  // While locks are left, the next acquisition reaches the first record that nothing makes wait.
   void check_progress() {
-    if (!rules_.lets_records_wait()) return;
+    advance(std::chrono::milliseconds(50));  // for keys that are ahead of the others
     const base::Offset end = log_.back().offsets.end;
     std::optional<base::Offset> next;
     do {
       next = deliveries_.next_offset();
       if (next == deliveries_.unknown_offset()) learn();
-      static_cast<void>(deliveries_.acquire({{base::Offset(0), end}, log_}, {}));
+      static_cast<void>(deliveries_.acquire({{base::Offset(0), end}, log_, removed_}, {}));
     } while (next != deliveries_.next_offset() ||
              (next && *next < end && next == deliveries_.unknown_offset()));
-    std::int64_t unfinished = 0;
+    if (deliveries_.locked() >= rules_.locks_max) return;
     for (const auto& [at, record] : records_) {
       if (record.settled) continue;
-      if (++unfinished > rules_.locks_max) return;
+      if (at >= deliveries_.horizon().value_or(end)) return;
       if (record.holder != nullptr || backs_off(record) || is_early(record)) continue;
       if (follows(at, record)) continue;
-      ASSERT_EQ(next, at) << "no progress";
+      ASSERT_LE(next.value_or(end), at) << "no progress";
       return;
     }
   }
@@ -206,7 +214,8 @@ class ShareModel {
   }
 
   void acquire() {
-    const std::optional<base::Offset> from = deliveries_.next_offset();
+    const std::optional<base::Offset> from =
+        deliveries_.next_offset(base::Offset(rng_.between(-kModelOffsets, kModelOffsets)));
     if (!from) return;
     const auto first = std::ranges::find_if(log_, [&](auto& b) { return b.offsets.end > *from; });
     if (first == log_.end()) return;
@@ -218,7 +227,9 @@ class ShareModel {
                              .strict = rng_.below(2) == 0,
                              .bytes_max = rng_.below(60),
                              .first_may_exceed = true};
-    const Acquisition got = deliveries_.acquire({{*from, read.back().offsets.end}, read}, terms);
+    const Acquisition got =
+        deliveries_.acquire({{*from, read.back().offsets.end}, read, removed_}, terms);
+    ASSERT_LT(deliveries_.locked(), rules_.locks_max + 9) << "more than one further batch";
     EXPECT_TRUE(!terms.strict || got.records <= terms.records_max);
     const std::optional<std::uint64_t> fence = deliveries_.fence();
     if (rng_.below(10) == 0) pass_time(got.records);
@@ -235,6 +246,7 @@ class ShareModel {
         check_waits(at, record);
         ASSERT_EQ(range.count, record.count + 1);
         ASSERT_LE(range.count, rules_.delivery_count_limit);
+        ASSERT_TRUE(range.count < rules_.delivery_count_limit || got.records == 1) << "not alone";
         record.count = range.count;
         record.failed_at.reset();
         record.holder = terms.holder.get();
@@ -311,10 +323,14 @@ class ShareModel {
 
   void pass_time(std::int64_t reserved = 0) {
     const std::int64_t seconds = rng_.between(1, 8);
-    now_ = now_ + std::chrono::seconds(seconds);
     // The cluster's time may be set back, but a response that is under way is not called back.
     time_ += 1000 * (reserved == 0 && rng_.below(10) == 0 ? -seconds : seconds);
     deliveries_.set_time(time_);
+    advance(std::chrono::seconds(seconds), reserved);
+  }
+
+  void advance(base::Duration time, std::int64_t reserved = 0) {
+    now_ = now_ + time;
     deliveries_.expire(now_);
     unlock_if([this](base::Offset, const Record& record) { return record.deadline <= now_; },
               reserved);
@@ -334,7 +350,7 @@ class ShareModel {
                                       ? std::pair(std::int16_t{0}, State::kAvailable)
                                       : stored->second;
       record.count = count;
-      record.settled = at < std::max(coordinator_.start, log_start_) || state != State::kAvailable;
+      record.settled = at < std::max(coordinator_.start, log_start_) || state > State::kAcquired;
       record.failed_at = count > 0 ? std::optional(now_) : std::nullopt;
       record.confirm_at.reset();
     }
@@ -344,6 +360,7 @@ class ShareModel {
   bool waits_;
   Rules rules_;
   std::vector<LogBatch> log_;
+  std::vector<Offsets> removed_;
   base::Offset log_start_{0};
   std::map<base::Offset, Record> records_;
   std::array<std::shared_ptr<const Holder>, 3> holders_{std::make_shared<Holder>("a", 1),

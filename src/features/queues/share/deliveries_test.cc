@@ -35,7 +35,7 @@ class DeliveriesTest : public testing::Test {
     terms.holder = holder;
     terms.records_max = records;
     deliveries.set_rules(rules);
-    last = deliveries.acquire({{base::Offset(0), log.back().offsets.end}, log}, terms);
+    last = deliveries.acquire({{base::Offset(0), log.back().offsets.end}, log, removed}, terms);
     if (sends) EXPECT_TRUE(deliveries.deliver(*holder, last.ranges, now));
     std::string text;
     for (const auto& [offsets, count] : last.ranges) {
@@ -60,6 +60,7 @@ class DeliveriesTest : public testing::Test {
   Rules rules{.lock_duration = 30s, .delivery_count_limit = 5, .locks_max = 100};
   Deliveries deliveries{stored_from(0), rules, {}};
   std::vector<LogBatch> log;
+  std::vector<Offsets> removed;
   AcquireTerms terms{.holder = {}, .batch_size = 500, .bytes_max = 1 << 20};
   Acquisition last;
   bool sends = true;  // otherwise acquire() only reserves
@@ -114,14 +115,43 @@ TEST_F(DeliveriesTest, BatchSizeCutsRangesBetweenBatches) {
   EXPECT_EQ(acquire(50), "0-19:1 20-39:1 40-49:1");
 }
 
-TEST_F(DeliveriesTest, OneRecordThatStaysOpenUsesUpTheLocks) {
+TEST_F(DeliveriesTest, OnlyRecordsThatMembersHoldUseUpTheLocks) {
   EXPECT_EQ(acquire(500), "0-99:1");
-  settle(1, 100, kAccept);
   EXPECT_EQ(deliveries.next_offset(), std::nullopt);
-  settle(0, 1, kRelease);
-  EXPECT_EQ(acquire(500), "0-0:2");
+  settle(1, 50, kAccept);
+  settle(50, 100, kReject);
+  EXPECT_EQ(acquire(500), "100-199:1");
+  settle(100, 200, kAccept);
+  EXPECT_EQ(
+      deliveries.unstored().ranges,
+      (std::vector<StoredRange>{{span_of(1, 200), State::kArchived, 1}, {span_of(200, 201)}}));
   settle(0, 1, kAccept);
-  EXPECT_EQ(acquire(10), "100-109:1");
+  EXPECT_EQ(start(), 200);
+}
+
+TEST_F(DeliveriesTest, TheLeaderFinishesMarkersAndWhatCompactionHasRemoved) {
+  log = {{.offsets = span_of(0, 1), .marker = true},
+         {.offsets = span_of(1, 10), .sparse = true},
+         {.offsets = span_of(10, 11), .marker = true}};
+  removed = {span_of(1, 3), span_of(4, 6), span_of(8, 10)};
+  EXPECT_EQ(acquire(0), "");
+  EXPECT_EQ(start(), 3);
+  EXPECT_EQ(acquire(100), "3-3:1 6-7:1");
+  EXPECT_EQ(acknowledge({{span_of(3, 4), kAccept}, {span_of(6, 8), kAccept}}), ErrorCode::kNone);
+  EXPECT_EQ(start(), 11);
+}
+
+TEST_F(DeliveriesTest, TheLastDeliveryIsAloneAtEveryLimit) {
+  for (std::int16_t limit = 2; limit <= 10; ++limit) {
+    rules.delivery_count_limit = limit;
+    load(stored_from(0,
+                     {{span_of(0, 10), State::kAvailable, static_cast<std::int16_t>(limit - 1)}}));
+    terms.has_others = true;
+    EXPECT_EQ(acquire(100), "");
+    terms.has_others = false;
+    EXPECT_EQ(acquire(100), "0-0:" + std::to_string(limit));
+    EXPECT_TRUE(last.alone);
+  }
 }
 
 // KAFKA-18936
@@ -293,18 +323,32 @@ TEST_F(DeliveriesTest, AStateOfAnotherLeaderShowsByWhatItHasFinished) {
   EXPECT_TRUE(deliveries.is_behind(stored_from(3)));
 }
 
-TEST_F(DeliveriesTest, LettersThatWaitHoldUpNothingUntilTheirRangesAreTooMany) {
+TEST_F(DeliveriesTest, LettersThatWaitHoldUpNothing) {
   rules.dead_letters = true;
-  log = {{span_of(0, 100'000), 100}};
-  terms.strict = true;
-  std::int64_t next = 0;
-  for (; next < 1000; next += 100) {
+  for (std::int64_t next = 0; next < 300; next += 100) {
     ASSERT_NE(acquire(100), "");
     settle(next, next + 100, next == 0 ? kReject : kAccept);
   }
   EXPECT_EQ(start(), 0);
-  for (; !acquire(1).empty(); ++next) settle(next, next + 1, next % 2 == 0 ? kReject : kAccept);
-  EXPECT_EQ(next, 1000 + std::int64_t{kRangesBehindLettersMax} - 2 + rules.locks_max);
+}
+
+TEST_F(DeliveriesTest, AtTheLimitOfRangesOnlyTheFirstUnfinishedRecordsAreDelivered) {
+  constexpr auto kRanges = std::int64_t{kStoredRangesMax};
+  rules.locks_max = 2;
+  log = {{span_of(0, 3 * kRanges), 100}};
+  Stored stored = stored_from(0);
+  for (std::int64_t at = 1; at < 2 * kRanges; at += 2) {
+    stored.ranges.push_back({span_of(at, at + 1), State::kAcknowledged, 1});
+  }
+  load(stored);
+  EXPECT_EQ(acquire(100), "0-0:1 2-2:1");
+  settle(2, 3, kRelease);
+  EXPECT_EQ(deliveries.horizon(), base::Offset(3));
+  EXPECT_EQ(acquire(100), "2-2:2");
+  EXPECT_EQ(acknowledge({{span_of(0, 1), kAccept}, {span_of(2, 3), kAccept}}), ErrorCode::kNone);
+  EXPECT_EQ(deliveries.horizon(), std::nullopt);
+  EXPECT_TRUE(deliveries.set_short_of_memory(true));
+  EXPECT_EQ(deliveries.horizon(), base::Offset(7));
 }
 
 TEST_F(DeliveriesTest, ChangesAreWrittenUntilOneWriteSucceeds) {

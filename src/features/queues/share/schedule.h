@@ -1,10 +1,12 @@
-// Schedule knows the key and the timestamp of the first unfinished records of a share partition,
-// and from these which of them may be acquired now. It learns them in the order of their offsets,
-// so a record whose key it lacks holds up all behind it. Deliveries owns it. Pure.
+// Schedule knows the key and the timestamp of the unfinished records of a share partition, and from
+// these which of them may be acquired now. It learns them in the order of their offsets, so a
+// record whose key it lacks holds up all behind it. Records that wait cost memory and no time: a
+// plan visits only those that wait for nothing. Deliveries owns it. Pure.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <span>
 #include <vector>
@@ -17,6 +19,8 @@
 namespace moldau::share {
 
 inline constexpr std::uint64_t kNoKey = 0;
+// Of one schedule. A run is up to 255 neighbouring records that wait for the same key and time.
+inline constexpr std::size_t kScheduledRunsMax = 1'250'000;
 
 struct RecordOutline {
   base::Offset offset;
@@ -43,7 +47,8 @@ struct Waiting {
 struct Unfinished {
   enum class Kind : std::uint8_t {
     kAvailable,
-    kBusy,  // acquired, or in its back-off
+    kJustAcquired,
+    kBusy,  // acquired for longer, or in its back-off
     kAwaited,
   };
   Offsets offsets;
@@ -53,39 +58,89 @@ struct Unfinished {
 
 struct Plan {
   std::vector<Unfinished> ready;
-  std::optional<base::Offset> unknown;  // the first offset of the window that is not learned
+  // Offsets without a record at the beginning of an available range. Those further in stay for
+  // now, since finishing them would split the range.
+  std::vector<Offsets> empty;
+  std::optional<base::Offset> unknown;  // the first offset that is not learned, if locks are left
   std::optional<base::Timestamp> next_due;
-  Waiting waiting;  // without the back-off
+  bool paced = false;  // a record is left out only because its key is ahead of the others
 };
 
 class Schedule {
  public:
-  static constexpr std::size_t kRecordBytes = 32;
+  // With its part of the indexes.
+  static constexpr std::size_t kRunBytes = 44;
 
   // Each unfinished record below it is known, unless it is awaited.
   [[nodiscard]] base::Offset end() const { return end_; }
-  [[nodiscard]] std::size_t size() const { return entries_.size(); }
-  [[nodiscard]] std::size_t capacity() const { return entries_.capacity(); }
+  // In runs. Up to an eighth of them are finished.
+  [[nodiscard]] std::size_t size() const { return runs_.size(); }
+  // Without the back-off.
+  [[nodiscard]] Waiting waiting() const { return waiting_; }
 
-  // Takes the records from `from` on, which is the `unknown` of the last plan.
-  void learn(const Outline& outline, base::Offset from);
-  void forget(base::Offset from);
-  // Also forgets what is finished. `unfinished` ascends, and its last range has no end.
-  [[nodiscard]] Plan plan(std::span<const Unfinished> unfinished, const Rules& rules,
-                          base::Timestamp time);
+  // Takes the records that lie in `unfinished`, which ascends, until it has `runs_max` runs. It
+  // keeps keys only under an order, and timestamps only under a delay.
+  void learn(const Outline& outline, std::span<const Unfinished> unfinished, const Rules& rules,
+             base::Timestamp time, std::size_t runs_max);
+  // Once for each offset.
+  void finish(Offsets offsets);
+  // `unfinished` ascends. At most `room` records become ready.
+  [[nodiscard]] Plan plan(std::span<const Unfinished> unfinished, std::int64_t room,
+                          const Rules& rules, base::Timestamp time);
 
  private:
-  struct Entry : RecordOutline {
-    bool follows = false;  // an earlier entry has its key
+  struct Run {
+    base::Offset first;
+    base::Timestamp timestamp;
+    std::uint64_t key = kNoKey;
+    std::uint32_t to_next = 0;  // the distance to its key's next run, or 0
+    std::uint8_t size = 1;
+    std::uint8_t left = 1;  // of its records, which are unfinished
+    bool follows = false;   // an earlier run of its key is unfinished
+    bool early = false;     // it is in early_
+
+    [[nodiscard]] base::Offset end() const { return first + size; }
   };
-  static_assert(sizeof(Entry) == kRecordBytes);
+  // The place of a run in runs_, plus dropped_. Only reindex() changes it.
+  using Id = std::uint32_t;
+  class Planner;
 
-  void keep_only(std::span<const Unfinished> unfinished);
-  void link_keys();
+  [[nodiscard]] Run& run(Id id) { return runs_[id - dropped_]; }
+  [[nodiscard]] const Run& run(Id id) const { return runs_[id - dropped_]; }
+  [[nodiscard]] Id end_id() const { return static_cast<Id>(dropped_ + runs_.size()); }
+  // These two give end_id() when there is none. The first run from `id` on that ends after the
+  // offset, and the first one that waits for nothing.
+  [[nodiscard]] Id seek(Id id, base::Offset offset) const;
+  [[nodiscard]] Id next_free(Id id) const;
+  // The order of the heap.
+  [[nodiscard]] auto is_later() const;
 
-  std::vector<Entry> entries_;
+  // Calls edit(run), and keeps waiting_ and free_ right.
+  template <class Edit>
+  void change(Id id, Edit edit);
+  void count(const Run& counted, std::int64_t sign);
+  void mark(Id id);
+  // Enters a run into all indexes, after those before it.
+  void index(Id id);
+  void link(Id id);
+  void postpone(Id id);
+  [[nodiscard]] std::optional<base::Timestamp> next_due(const Rules& rules) const;
+  void pass_time(const Rules& rules, base::Timestamp time);
+  void drop_finished();
+  // Erases the finished runs, and builds the indexes again.
+  void reindex();
+
+  std::deque<Run> runs_;
+  Id dropped_ = 0;            // from the front
+  std::size_t finished_ = 0;  // of runs_
   base::Offset end_{0};
-  bool linked_ = true;
+  Waiting waiting_;
+  std::vector<std::uint64_t> free_;  // a bit for each id: the run is due, and first of its key
+  std::vector<Id> early_;            // a heap, with the earliest timestamp on top
+  // The id + 1 of each key's last run, with linear probing. A map would need four times the memory
+  // for a million keys. Only reindex() frees a slot.
+  std::vector<Id> last_of_key_;
+  std::size_t slots_used_ = 0;
 };
 
 }  // namespace moldau::share

@@ -38,7 +38,7 @@ class ScheduleTest : public testing::Test {
       outline.records.push_back({offset, base::Timestamp(times[offset.value()]),
                                  key == '.' ? kNoKey : static_cast<std::uint64_t>(key)});
     }
-    deliveries.learn(outline);
+    deliveries.learn(outline, runs_max);
   }
 
   // The offsets that one fetch gets.
@@ -48,7 +48,7 @@ class ScheduleTest : public testing::Test {
     learn();
     const std::vector<LogBatch> log{{between(0, std::ssize(keys)), 1}};
     const Acquisition got = deliveries.acquire(
-        {log[0].offsets, log},
+        {log[0].offsets, log, removed},
         {.holder = member, .records_max = 1000, .strict = true, .bytes_max = 1, .from = from});
     EXPECT_TRUE(deliveries.deliver(*member, got.ranges, now));
     std::string text;
@@ -71,6 +71,8 @@ class ScheduleTest : public testing::Test {
               .ordered = true};
   Deliveries deliveries{{}, rules, {}};
   std::string keys;
+  std::vector<Offsets> removed;
+  std::size_t runs_max = kScheduledRunsMax;
   std::map<std::int64_t, std::int64_t> times;
   base::Instant now;
   std::shared_ptr<const Holder> member = std::make_shared<Holder>("ann", 1);
@@ -102,13 +104,10 @@ TEST_F(ScheduleTest, ARemovedRecordIsFinishedOnceNoMemberHoldsIt) {
   EXPECT_EQ(fetch(), "0 3");
   EXPECT_EQ(deliveries.locked_at("ann"), now);
   EXPECT_FALSE(deliveries.locked_at("bob"));
-  const std::vector removed{between(0, 2)};
-  EXPECT_TRUE(deliveries.pass_removed(removed));
-  EXPECT_EQ(deliveries.seen_unfinished(),
-            (std::vector{between(0, 1), between(2, 3), between(3, 4)}));
+  removed = {between(0, 2)};
   EXPECT_EQ(fetch(), "");
   say(kRelease, 0);
-  EXPECT_FALSE(deliveries.pass_removed(removed));
+  EXPECT_EQ(fetch(), "") << "it only finishes the two";
   EXPECT_EQ(fetch(), "2");
 }
 
@@ -130,19 +129,18 @@ TEST_F(ScheduleTest, ALostLockCostsABackoffAndAnUnsentResponseNone) {
   EXPECT_EQ(deliveries.wake_at(), now + 2s);
 }
 
-TEST_F(ScheduleTest, OnlyUnfinishedRecordsFillTheWindowAndFinishedOnesAreJoined) {
+TEST_F(ScheduleTest, RecordsInTheirBackoffTakeNoLocksAndFinishedOnesAreJoined) {
   for (const bool ordered : {false, true}) {
     rules.ordered = ordered;
     rules.backoff = 1s;
-    rules.locks_max = 3;
-    begin(std::string(1001, '.'));
-    EXPECT_EQ(fetch(), "0 1 2");
-    say(kRelease, 0);
-    for (std::int64_t at = 1; at < 1001; at += 2) {
-      say(kAccept, at);
-      say(kReject, at + 1);
-      EXPECT_EQ(fetch(), at == 999 ? "" : std::to_string(at + 2) + " " + std::to_string(at + 3));
+    rules.locks_max = 2;
+    begin(std::string(1000, '.'));
+    for (std::int64_t at = 0; at < 1000; at += 2) {
+      ASSERT_EQ(fetch(), std::to_string(at) + " " + std::to_string(at + 1));
+      say(at < 10 ? kRelease : kAccept, at);
+      say(at < 10 ? kRelease : kReject, at + 1);
     }
+    EXPECT_EQ(deliveries.waiting(), Waiting{.backoff = 10});
     EXPECT_EQ(deliveries.unstored().ranges.size(), 3u) << "with the end mark";
   }
 }
@@ -183,18 +181,60 @@ TEST_F(ScheduleTest, ARecordComesAtItsTimeAndHoldsUpOnlyItsKey) {
   EXPECT_EQ(fetch(), "1");
 }
 
-TEST_F(ScheduleTest, AFullWindowAsksForNothing) {
+TEST_F(ScheduleTest, RecordsThatWaitHoldUpNoOtherAndNeighboursShareARun) {
+  begin(std::string(25'500, 'a') + "bc");
+  EXPECT_EQ(fetch(), "0 25500 25501");
+  EXPECT_EQ(deliveries.schedule().size(), 102u);
+  EXPECT_EQ(deliveries.waiting(), Waiting{.key = 25'499});
+
+  rules.ordered = false;
+  rules.delay = 0ms;
+  for (std::int64_t at = 0; at < 25'500; ++at) times[at] = 25'500 - at;
+  load({});
+  EXPECT_EQ(fetch(), "25500 25501");
+  deliveries.set_time(base::Timestamp(2));
+  EXPECT_EQ(fetch(), "25498 25499");
+  EXPECT_EQ(deliveries.waiting(), Waiting{.delay = 25'498});
+}
+
+TEST_F(ScheduleTest, AFullScheduleLearnsMoreWhenRecordsAreFinished) {
+  runs_max = 4;
+  begin("ababc");
+  EXPECT_EQ(fetch(), "0 1");
+  EXPECT_EQ(deliveries.unknown_offset(), base::Offset(4));
+  say(kAccept, 0);
+  EXPECT_EQ(fetch(), "2 4");
+}
+
+TEST_F(ScheduleTest, AKeyJustAheadWaitsOnlyForRecordsInMotion) {
   rules.locks_max = 3;
   begin("aaab");
   EXPECT_EQ(fetch(), "0");
-  EXPECT_EQ(deliveries.next_offset(), std::nullopt);
-  say(kAccept, 0);
-  EXPECT_EQ(fetch(), "1 3");
+  EXPECT_EQ(fetch(), "");
+  EXPECT_EQ(deliveries.wake_at(), now + 50ms);
+  now = now + 50ms;
+  EXPECT_EQ(fetch(), "3");
+}
+
+TEST_F(ScheduleTest, MarkersAmongWaitingRecordsAddNoRanges) {
+  begin("a-a-a-a-b");
+  EXPECT_EQ(fetch(), "0 8");
+  EXPECT_EQ(deliveries.stored_ranges(), 3u) << "the two that are held, and the first marker";
+}
+
+TEST_F(ScheduleTest, AHeldRecordThatTheLogLacksIsAwaitedAndNotFinished) {
+  begin("ab");
+  EXPECT_EQ(fetch(), "0 1");
+  keys = "?b";
+  deliveries.forget_outlines();
+  EXPECT_EQ(fetch(), "");
+  now = now + rules.lock_duration;
+  EXPECT_EQ(fetch(), "");
+  EXPECT_EQ(deliveries.start().value(), 0);
 }
 
 // Markers, aborted records, and what compaction has removed.
-TEST_F(ScheduleTest, OffsetsWithoutARecordHoldUpNothingAndTakeNoRoom) {
-  rules.locks_max = 3;
+TEST_F(ScheduleTest, OffsetsWithoutARecordHoldUpNothing) {
   begin("--a----a--b-");
   EXPECT_EQ(fetch(), "2 10");
   say(kAccept, 2);
@@ -236,17 +276,17 @@ TEST_F(ScheduleTest, ARecordThatWaitsForItsLetterIsFinished) {
 TEST_F(ScheduleTest, LettersThatPileUpStopThePartitionInTheEnd) {
   rules.dead_letters = true;
   rules.locks_max = 1;
-  begin(std::string(kRangesBehindLettersMax + 9, 'a'));
+  begin(std::string(kStoredRangesMax + 9, 'a'));
   Stored stored;
   // Neighbours with one count would be joined.
   std::int64_t rejected = 0;
-  for (; rejected < std::int64_t{kRangesBehindLettersMax} - 5; ++rejected) {
+  for (; rejected < std::int64_t{kStoredRangesMax} - 5; ++rejected) {
     const auto count = static_cast<std::int16_t>(1 + (rejected % 2));
     stored.ranges.push_back({between(rejected, rejected + 1), State::kArchiving, count});
   }
   load(stored);
   while (!fetch().empty()) say(kReject, rejected++);
-  EXPECT_EQ(rejected, kRangesBehindLettersMax + 1);
+  EXPECT_EQ(rejected, std::int64_t{kStoredRangesMax});
 }
 
 TEST_F(ScheduleTest, AnAwaitedRecordHoldsUpAnOrderButNoDelay) {

@@ -43,6 +43,7 @@ LoopShares::LoopShares(NodeShares& node, ApiContext& shard)
       shard_(&shard),
       log_(shard.loop(), "share", kShareLogLines),
       letter_writes_(shard.loop(), kLetterWritesMax),
+      outline_reads_(shard.loop(), kOutlineReadsMax),
       health_(std::make_shared<const Health>()),
       sessions_(*this),
       scope_(shard.loop()) {}
@@ -170,7 +171,26 @@ void LoopShares::report_letters(const std::string& share_partition, const std::s
     log_.write(base::LogLevel::kError, "cannot write the dead letters of {}: {}; they wait",
                {share_partition, cause});
   }
+  publish_health();
+}
+
+void LoopShares::report_waiting_limit(const std::string& share_partition,
+                                      const std::string& cause) {
+  if (cause.empty()) {
+    at_waiting_limit_.erase(share_partition);
+  } else {
+    at_waiting_limit_[share_partition] = cause;
+    log_.write(base::LogLevel::kWarn, "later records of {} wait too, because {}",
+               {share_partition, cause});
+  }
+  publish_health();
+}
+
+void LoopShares::publish_health() {
   Health health;
+  for (const auto& [name, why] : at_waiting_limit_) {
+    health.add(HealthKind::kShareWaitingLimit, name, why);
+  }
   for (const auto& [name, why] : stuck_letters_) {
     health.add(HealthKind::kDeadLettersWaiting, name, why);
   }

@@ -33,6 +33,8 @@ inline constexpr std::int64_t kSharePartitionsMax = 20'000;
 inline constexpr std::int64_t kSharePartitionBytes = 4096;
 // Batches of dead letters under way on one loop. They share connections with transaction markers.
 inline constexpr std::size_t kLetterWritesMax = 4;
+// Large reads for keys and timestamps under way on one loop. They take memory from consumers.
+inline constexpr std::size_t kOutlineReadsMax = 2;
 
 class SharePartition;
 struct NodeShares;
@@ -95,10 +97,13 @@ class LoopShares {
   [[nodiscard]] std::uint64_t next_load() { return ++loads_; }
   [[nodiscard]] PacedLog& log() { return log_; }
   [[nodiscard]] rt::Semaphore& letter_writes() { return letter_writes_; }
+  [[nodiscard]] rt::Semaphore& outline_reads() { return outline_reads_; }
   // For the hashes of keys.
   [[nodiscard]] const base::SipKey& secret();
   // An empty cause: they go out again.
   void report_letters(const std::string& share_partition, const std::string& cause);
+  // An empty cause: it is below its limit of waiting records again.
+  void report_waiting_limit(const std::string& share_partition, const std::string& cause);
 
   // Share partitions that nobody uses make way.
   [[nodiscard]] bool crowded() const;
@@ -111,6 +116,7 @@ class LoopShares {
   rt::Task<> drive(std::shared_ptr<SharePartition> partition, base::PoolOwner owner);
   rt::Task<> release_here(SharePartitionKey key, std::uint64_t session,
                           share::Partitions partitions);
+  void publish_health();
 
   NodeShares* node_;
   ApiContext* shard_;
@@ -121,7 +127,9 @@ class LoopShares {
   std::optional<base::SipKey> secret_;
   PacedLog log_;
   rt::Semaphore letter_writes_;
+  rt::Semaphore outline_reads_;
   std::map<std::string, std::string> stuck_letters_;
+  std::map<std::string, std::string> at_waiting_limit_;
   rt::Published<Health> health_;
   Sessions sessions_;
   std::map<SharePartitionKey, std::shared_ptr<SharePartition>> partitions_;

@@ -1,9 +1,11 @@
-// What the schedule of one share partition takes of the memory for groups. It counts in the pool
-// of loaded share partitions, in their unit.
+// What the waiting records of one share partition take of the memory for groups. It counts in the
+// pool of loaded share partitions, in their unit.
 #pragma once
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
+#include <utility>
 
 #include "base/pool_owner.h"
 #include "share/schedule.h"
@@ -11,25 +13,28 @@
 
 namespace moldau::broker::share_leader {
 
-// So many records fit into a share partition's own unit, so a group advances without memory.
-inline constexpr std::size_t kScheduledRecordsFree = 64;
+// So many runs fit into a share partition's own unit, so a group advances without memory.
+inline constexpr std::size_t kScheduledRunsFree = 64;
 
 class ScheduleCharge {
  public:
+  // The eighths of the pool that may be in use afterwards. So records that wait leave memory for
+  // those in work, and these for further share partitions.
+  enum class Purpose : std::uint8_t { kWaiting = 5, kWork = 6 };
+
   ScheduleCharge(NodeShares& node, base::PoolOwner owner) : node_(&node), owner_(owner) {}
 
-  [[nodiscard]] std::size_t records() const {
-    return kScheduledRecordsFree + (units_ * kRecordsInUnit);
-  }
-  // False, with no change, when the pool has no room. Its last quarter stays for share partitions.
-  bool set(std::size_t records) {
-    const std::size_t beyond = records - std::min(records, kScheduledRecordsFree);
-    const std::size_t units = (beyond + kRecordsInUnit - 1) / kRecordsInUnit;
+  [[nodiscard]] std::size_t runs() const { return kScheduledRunsFree + (units_ * kRunsInUnit); }
+  // False, with no change, when the pool has no room.
+  bool set(std::size_t runs, Purpose purpose = Purpose::kWork) {
+    const std::size_t beyond = runs - std::min(runs, kScheduledRunsFree);
+    const std::size_t units = (beyond + kRunsInUnit - 1) / kRunsInUnit;
     if (units == units_) return true;
     if (units < units_) {
       node_->loaded_reserve.gave_back(owner_, units_ - units);
       node_->loaded -= units_ - units;
-    } else if (node_->loaded + units - units_ > node_->loaded_max / 4 * 3 ||
+    } else if (node_->loaded + units - units_ >
+                   node_->loaded_max / 8 * std::to_underlying(purpose) ||
                !node_->loaded_reserve.try_take(owner_, units - units_, node_->loaded,
                                                node_->loaded_max)) {
       return false;
@@ -40,8 +45,7 @@ class ScheduleCharge {
   }
 
  private:
-  static constexpr std::size_t kRecordsInUnit =
-      kSharePartitionBytes / share::Schedule::kRecordBytes;
+  static constexpr std::size_t kRunsInUnit = kSharePartitionBytes / share::Schedule::kRunBytes;
 
   NodeShares* node_;
   base::PoolOwner owner_;

@@ -65,7 +65,7 @@ MetricFamilies share_metrics(const ShareCounts& counts, std::size_t sessions) {
   MetricFamily& waiting = families.emplace_back(MetricFamily{
       "moldau_share_records_waiting",
       "Records that wait for their back-off, their time or an earlier record of their key. A "
-      "leader sees at most share.partition.max.record.locks of a partition."});
+      "leader counts those that it has read for a fetch."});
   waiting.add({{"reason", "backoff"}}, counts.waiting.backoff);
   waiting.add({{"reason", "delay"}}, counts.waiting.delay);
   waiting.add({{"reason", "key"}}, counts.waiting.key);

@@ -29,7 +29,7 @@ rt::Task<> SharePartition::run() {
   while (!scope.stop_requested()) {
     look();
     if (is_idle()) break;
-    if (deliveries_ != nullptr && !learning_) charge_.set(deliveries_->schedule().capacity());
+    follow_memory();
     if (deliveries_ != nullptr && !writing_letters_ && !deliveries_->dead_letters(1).empty()) {
       writing_letters_ = true;
       scope.spawn(write_letters(shared_from_this()));
@@ -70,6 +70,7 @@ base::Instant SharePartition::next_look() const {
     const base::Timestamp last = time + (kSummaryPause / base::Milliseconds64(1));
     at = std::min(at, now() + base::Milliseconds64(std::min(*due, last) - time));
   }
+  if (!at_limit_as_.empty()) at = std::min(at, at_limit_until_);
   if (shares_->crowded()) at = std::min(at, now() + kCrowdedStay);
   return ahead_.size() > 0 && !sifting_ ? std::min(at, ahead_used_at_ + kReadAheadTime) : at;
 }
@@ -80,6 +81,7 @@ void SharePartition::unload(Problem why) {
   problem_ = std::move(why);
   deliveries_.reset();
   charge_.set(0);
+  end_waiting_limit();
   ++view_;
   failed_version_ = 0;
   barren_ = {};
@@ -202,10 +204,10 @@ void SharePartition::begin_check() {
 share::Acquisition SharePartition::acquire(const share::AcquireTerms& terms,
                                            base::ByteChain& records) {
   const std::uint64_t version = deliveries_->version();
-  share::Acquisition acquisition = deliveries_->acquire(ahead_.stretch(), terms);
+  share::Acquisition acquisition = deliveries_->acquire(stretch(), terms);
   ahead_.append_batches(acquisition.batches, records);
   ahead_used_at_ = now();
-  const base::Offset next = deliveries_->next_offset().value_or(deliveries_->end());
+  const base::Offset next = deliveries_->next_offset(cursor_).value_or(deliveries_->end());
   // The records that wait will come from the same read.
   const bool passed = !ahead_.stretch().offsets.contains(next) &&
                       (!is_scheduled() || deliveries_->waiting() == share::Waiting());

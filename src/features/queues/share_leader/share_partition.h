@@ -10,6 +10,8 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "replication/partition.h"
@@ -35,6 +37,8 @@ inline constexpr base::Duration kSummaryPause = std::chrono::seconds(15);
 inline constexpr std::size_t kReadAheadBytesMax = std::size_t{4} << 20;
 // What no fetch takes for so long is dropped.
 inline constexpr base::Duration kReadAheadTime = std::chrono::seconds(1);
+// A share partition counts as at its limit of waiting records for so long after a fetch has met it.
+inline constexpr base::Duration kWaitingLimitNotice = std::chrono::seconds(15);
 
 // A version of the state in one of its loads.
 struct Ticket {
@@ -124,23 +128,40 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   [[nodiscard]] base::Instant next_look() const;
 
   // share_partition_reads.cc
+  // The offset to deliver from, or else the unknown one. Lets the schedule learn meanwhile.
+  [[nodiscard]] std::optional<base::Offset> choose_offset(base::Offset end);
+  [[nodiscard]] share::Stretch stretch() const;
   [[nodiscard]] ReadTerms read_terms(base::Offset from, std::int64_t records) const;
-  // Nothing unless the read has failed; then what a fetch should be told, which may be no error.
+  // An empty read when it has brought nothing. An error is what a fetch should be told, which may
+  // be no error.
+  std::expected<ReadAhead, Problem> parse_read(const ReadTerms& terms, ReadOutcome outcome);
+  // Nothing unless the read has failed.
   std::optional<Problem> keep_read(const ReadTerms& terms, ReadOutcome outcome);
+  void set_read(ReadAhead read);
   void drop_read();
   // True when the next offset has been read; otherwise a task may be reading it.
   bool read_now(Partition& partition, const ReadTerms& terms, bool on_loop, bool& may_read);
   static rt::Task<> read_later(std::shared_ptr<SharePartition> self, ReadTerms terms,
                                std::uint64_t load);
-  // Gives the deliveries the keys and timestamps of the read, from their unknown offset on.
-  [[nodiscard]] Outlook learn_soon(base::Offset from);
-  static rt::Task<> learn_later(std::shared_ptr<SharePartition> self, ReadAhead read,
-                                OutlineTerms terms, std::uint64_t view);
-  // Finds the offsets of the read whose records compaction has removed since they were seen. True
-  // until that is done.
+  // Gives the deliveries the keys and timestamps of the first of these offsets, if they have room.
+  void learn_soon(share::Offsets unknown);
+  static rt::Task<> learn_later(std::shared_ptr<SharePartition> self, ReadTerms terms,
+                                std::uint64_t view);
+  rt::Task<std::optional<Problem>> learn(ReadTerms terms, std::uint64_t view, rt::Semaphore* turn);
+  // What the deliveries need of charge_ with a schedule of so many runs.
+  [[nodiscard]] std::size_t runs_needed(std::size_t scheduled) const;
+  // False when the memory for groups has no room for so many further runs.
+  bool reserve_runs(std::size_t runs);
+  // Charges what the deliveries keep now, and ends the notice of the limit when its time is over.
+  void follow_memory();
+  void note_waiting_limit(std::string_view cause);
+  void note_short_memory();
+  void end_waiting_limit();
+  // Finds the offsets in the read's batches whose records compaction has removed. True until that
+  // is done.
   bool sifts();
   static rt::Task<> sift_later(std::shared_ptr<SharePartition> self, ReadAhead read,
-                               std::vector<share::Offsets> unfinished, std::uint64_t view);
+                               std::uint64_t view);
   // Tells the next fetches, and lets none of them read for a moment.
   rt::Task<> pause_after(Problem problem);
   // Others have the memory, and the caller's unit of `turn`, while it waits for a download.
@@ -197,11 +218,17 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   Problem read_problem_;   // for the next fetch
   share::Offsets barren_;  // a read of these has brought nothing: a batch is not committed whole
 
+  // With order or delay, records that are ready may lie far apart. The reads sweep over them, so
+  // that a key at a low offset does not take all of them.
+  base::Offset cursor_{0};     // where the last read began
+  base::Offset sweep_end_{0};  // the ready records ended here when the sweep began
+  std::string at_limit_as_;    // its name, while it is at its limit of waiting records
+  base::Instant at_limit_until_;
   ScheduleCharge charge_;
   bool learning_ = false;
   bool sifted_ = true;  // ahead_ needs no further sift
   bool sifting_ = false;
-  std::vector<share::Offsets> removed_;  // what the sift has found, while a member holds some of it
+  std::vector<share::Offsets> removed_;  // what the last sift has found
   bool keys_wait_ = false;               // at the last change
   std::uint64_t view_ = 0;  // changes when what was read no longer holds for the deliveries
 

@@ -1,6 +1,7 @@
 // Reads ahead of the fetches: at once from the cache, otherwise in a task, so that a slow disk or
 // object store holds up no other partition.
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "base/backoff.h"
@@ -18,6 +19,13 @@ constexpr base::Duration kDownloadPauseMin = std::chrono::milliseconds(1);
 constexpr base::Duration kDownloadPauseMax = std::chrono::milliseconds(25);
 // Reads that bring no record, after which one call of prepare() leaves the loop to others.
 constexpr int kReadsInARowMax = 4;
+// Of one read for the schedule. It grows to this with the number of records that wait.
+constexpr std::int64_t kOutlineRecordsMax = 1 << 16;
+// A schedule learns when it has room for a sixteenth more, or for so many runs. Otherwise each
+// finished record would cost a read.
+constexpr std::size_t kLearnedRunsMin = 1 << 14;
+// A stored range and the gap before it, in the memory of runs.
+constexpr std::size_t kRunsOfRange = 3;
 
 // The Java client ends with an exception at most other codes.
 Problem problem_of_read(wire::ErrorCode error) {
@@ -35,6 +43,14 @@ Problem problem_of_read(wire::ErrorCode error) {
   return {moved ? kNotLeaderOrFollower : kKafkaStorageError};
 }
 
+// Records that come again or become due lie scattered. New ones are soon asked for by other
+// members, and so are the next ones of a key.
+std::int64_t records_to_read(const share::Deliveries& deliveries, const share::Rules& rules,
+                             base::Offset from, std::int64_t asked) {
+  if (rules.ordered) return std::max(asked, 2 * rules.locks_max);
+  return from >= deliveries.end() && !rules.delay ? std::max(asked, rules.locks_max) : asked;
+}
+
 }  // namespace
 
 Outlook SharePartition::prepare(std::int64_t records, bool& may_read) {
@@ -48,20 +64,26 @@ Outlook SharePartition::prepare(std::int64_t records, bool& may_read) {
   if (phase_ != Phase::kServing) return {.busy = true};
   if (read_problem_) return {.problem = std::exchange(read_problem_, {})};
   const base::Offset end = partition->readable_end(settings_->own.read_committed);
+  if (deliveries_->horizon().value_or(end) < end) {
+    if (deliveries_->stored_ranges() < share::kStoredRangesMax) {
+      note_short_memory();
+    } else {
+      note_waiting_limit("unfinished and finished records alternate in too many ranges");
+    }
+  }
   for (int reads = 0;; ++reads) {
-    const std::optional<base::Offset> from = deliveries_->next_offset();
+    const std::optional<base::Offset> from = choose_offset(end);
     if (!from || *from >= end || barren_ == share::Offsets{*from, end}) return {};
-    const bool unknown = from == deliveries_->unknown_offset();
-    if ((unknown && learning_) || sifting_) return {.busy = true};
+    if (from == deliveries_->unknown_offset()) return {.busy = learning_};
+    if (sifting_) return {.busy = true};
+    const std::int64_t wanted = records_to_read(*deliveries_, settings_->rules, *from, records);
     if (!ahead_.stretch().offsets.contains(*from) &&
-        !read_now(*partition, read_terms(*from, records), reads < kReadsInARowMax, may_read)) {
+        !read_now(*partition, read_terms(*from, wanted), reads < kReadsInARowMax, may_read)) {
       return {.busy = reading_};
     }
-    if (unknown) return learn_soon(*from);
     if (sifts()) return {.busy = true};
     const std::uint64_t version = deliveries_->version();
-    if (!deliveries_->pass_removed(removed_)) removed_ = {};
-    static_cast<void>(deliveries_->acquire(ahead_.stretch(), {}));
+    static_cast<void>(deliveries_->acquire(stretch(), {}));
     if (deliveries_->version() == version) {
       const std::int64_t offsets = std::min<std::int64_t>(end - *from, INT32_MAX);
       return {.bytes = static_cast<std::size_t>(offsets) * bytes_per_offset_};
@@ -70,11 +92,28 @@ Outlook SharePartition::prepare(std::int64_t records, bool& may_read) {
   }
 }
 
+std::optional<base::Offset> SharePartition::choose_offset(base::Offset end) {
+  std::optional<base::Offset> next = deliveries_->next_offset(cursor_);
+  if (!next || !is_scheduled()) return next;
+  const std::optional<base::Offset> unknown = deliveries_->unknown_offset();
+  if (next != unknown) {
+    const bool in_sweep = cursor_ <= *next && *next < sweep_end_;
+    if (in_sweep || reading_ || ahead_.stretch().offsets.contains(*next)) return next;
+    next = deliveries_->next_offset();
+    cursor_ = next.value_or(cursor_);
+    sweep_end_ = deliveries_->ready_end();
+  }
+  if (unknown && *unknown < end) learn_soon({*unknown, end});
+  return next;
+}
+
+share::Stretch SharePartition::stretch() const {
+  share::Stretch read = ahead_.stretch();
+  read.removed = removed_;
+  return read;
+}
+
 ReadTerms SharePartition::read_terms(base::Offset from, std::int64_t records) const {
-  // Records that come again lie scattered. The new ones are soon asked for by other members.
-  const bool is_new =
-      is_scheduled() ? from == deliveries_->unknown_offset() : from >= deliveries_->end();
-  if (is_new) records = std::max(records, settings_->rules.locks_max);
   const std::size_t wanted = static_cast<std::size_t>(records) * bytes_per_offset_;
   const std::size_t most = std::min(kReadAheadBytesMax, hold_.budget().fetch_bytes_max());
   const bool committed = settings_->own.read_committed;
@@ -106,13 +145,15 @@ bool SharePartition::read_now(Partition& partition, const ReadTerms& terms, bool
   return false;
 }
 
-std::optional<Problem> SharePartition::keep_read(const ReadTerms& terms, ReadOutcome outcome) {
-  if (outcome.error != wire::ErrorCode::kNone) return problem_of_read(outcome.error);
+std::expected<ReadAhead, Problem> SharePartition::parse_read(const ReadTerms& terms,
+                                                             ReadOutcome outcome) {
+  if (outcome.error != wire::ErrorCode::kNone)
+    return std::unexpected(problem_of_read(outcome.error));
   const share::Offsets read{terms.position.fetch_offset,
                             std::min(outcome.next_offset, outcome.decision.upto)};
   if (read.size() <= 0) {
     barren_ = {read.first, outcome.decision.upto};
-    return std::nullopt;
+    return ReadAhead();
   }
   std::span<const logstate::AbortedTxn> aborted;
   if (outcome.aborted) aborted = *outcome.aborted;
@@ -122,15 +163,26 @@ std::optional<Problem> SharePartition::keep_read(const ReadTerms& terms, ReadOut
     shares_->log().write(base::LogLevel::kError,
                          "cannot deliver {}: a batch from offset {} on is malformed",
                          {name(), read.first.value()});
-    return Problem{wire::ErrorCode::kCorruptMessage};
+    return std::unexpected(Problem{wire::ErrorCode::kCorruptMessage});
   }
-  ahead_ = std::move(*ahead);
-  sifted_ = deliveries_ == nullptr || read.first >= deliveries_->seen_end();
+  bytes_per_offset_ = ahead->size() / static_cast<std::size_t>(read.size()) + 1;
+  return std::move(*ahead);
+}
+
+std::optional<Problem> SharePartition::keep_read(const ReadTerms& terms, ReadOutcome outcome) {
+  std::expected<ReadAhead, Problem> read = parse_read(terms, std::move(outcome));
+  if (!read) return std::move(read.error());
+  if (read->stretch().offsets.size() > 0) set_read(std::move(*read));
+  return std::nullopt;
+}
+
+void SharePartition::set_read(ReadAhead read) {
+  ahead_ = std::move(read);
+  cursor_ = ahead_.stretch().offsets.first;
+  sifted_ = false;
   ahead_used_at_ = now();
   hold_.set(ahead_.size());
-  bytes_per_offset_ = ahead_.size() / static_cast<std::size_t>(read.size()) + 1;
   if (next_look() < sleeps_until_) work_.notify_all();
-  return std::nullopt;
 }
 
 void SharePartition::drop_read() {
@@ -199,71 +251,139 @@ rt::Task<> SharePartition::pause_after(Problem problem) {
   read_problem_ = {};
 }
 
-// It learns half a window more than it needs, or each finished record would cost an unpacking.
-Outlook SharePartition::learn_soon(base::Offset from) {
-  const share::Schedule& schedule = deliveries_->schedule();
-  const auto most = static_cast<std::size_t>(settings_->rules.locks_max * 3 / 2);
-  const auto read = static_cast<std::size_t>(ahead_.stretch().offsets.end - from);
-  const std::size_t wanted = std::max(std::min(schedule.size() + read, most), schedule.size() + 1);
-  if (wanted > charge_.records() && !charge_.set(wanted)) {
-    shares_->node().loaded_reserve.note_refusal(now());
-    shares_->log().write(base::LogLevel::kWarn,
-                         "{} looks only {} records ahead for order and delay, because the memory "
-                         "for groups is short; add brokers, cores or memory",
-                         {name(), static_cast<std::int64_t>(charge_.records())});
-  }
-  const std::size_t room = std::min(wanted, charge_.records()) - schedule.size();
-  if (room == 0) return {};
-  learning_ = true;
-  ahead_used_at_ = now();
-  shares_->scope().spawn(
-      learn_later(shared_from_this(), ahead_, {from, room, shares_->secret()}, view_));
-  return {.busy = true};
+std::size_t SharePartition::runs_needed(std::size_t scheduled) const {
+  const std::size_t ranges = deliveries_->stored_ranges();
+  const auto usual = static_cast<std::size_t>(2 * settings_->rules.locks_max);
+  return scheduled + (kRunsOfRange * (ranges - std::min(ranges, usual)));
 }
 
-rt::Task<> SharePartition::learn_later(std::shared_ptr<SharePartition> self, ReadAhead read,
-                                       OutlineTerms terms, std::uint64_t view) {
+bool SharePartition::reserve_runs(std::size_t runs) {
+  using enum ScheduleCharge::Purpose;
+  const std::size_t size = deliveries_->schedule().size() + runs;
+  if (size <= kScheduledRunsFree) return true;
+  const bool waits = size > static_cast<std::size_t>(settings_->rules.locks_max * 3 / 2);
+  const std::size_t needed = runs_needed(size);
+  return needed <= charge_.runs() || charge_.set(needed, waits ? kWaiting : kWork);
+}
+
+void SharePartition::follow_memory() {
+  if (deliveries_ == nullptr) return;
+  const bool fits = charge_.set(runs_needed(deliveries_->schedule().size()));
+  if (deliveries_->set_short_of_memory(!fits)) changed();
+  if (now() >= at_limit_until_) end_waiting_limit();
+}
+
+void SharePartition::note_waiting_limit(std::string_view cause) {
+  at_limit_until_ = now() + kWaitingLimitNotice;
+  if (!at_limit_as_.empty()) return;
+  at_limit_as_ = name();
+  shares_->report_waiting_limit(at_limit_as_, std::string(cause));
+}
+
+void SharePartition::note_short_memory() {
+  shares_->node().loaded_reserve.note_refusal(now());
+  note_waiting_limit("the memory for groups is short");
+}
+
+void SharePartition::end_waiting_limit() {
+  if (!at_limit_as_.empty()) shares_->report_waiting_limit(std::exchange(at_limit_as_, {}), "");
+}
+
+// It asks for the memory first: a read that nothing can be learned from would come with each fetch.
+void SharePartition::learn_soon(share::Offsets unknown) {
+  if (learning_ || barren_ == unknown) return;
+  const std::size_t size = deliveries_->schedule().size();
+  const std::size_t runs = std::min((size / 16) + 1, kLearnedRunsMin);
+  if (size + runs > share::kScheduledRunsMax) {
+    return note_waiting_limit("too many records wait for their key or their time");
+  }
+  if (!reserve_runs(runs)) return note_short_memory();
+  const share::Waiting waiting = deliveries_->waiting();
+  const std::int64_t records = std::max(settings_->rules.locks_max, waiting.delay + waiting.key);
+  learning_ = true;
+  shares_->scope().spawn(learn_later(
+      shared_from_this(),
+      read_terms(unknown.first, std::min({records, unknown.size(), kOutlineRecordsMax})), view_));
+}
+
+rt::Task<> SharePartition::learn_later(std::shared_ptr<SharePartition> self, ReadTerms terms,
+                                       std::uint64_t view) {
   LoopShares& shares = *self->shares_;
-  const std::optional<share::Outline> outline =
-      co_await rt::run_work(shares.loop(), [&] { return outline_records(read, terms); });
-  read = {};
-  if (self->look() != nullptr && view == self->view_) {
-    if (outline) {
-      self->deliveries_->learn(*outline);
-      self->changed();
-    } else {
-      shares.log().write(base::LogLevel::kError,
-                         "cannot deliver {}: order and delay need the records of the batch at "
-                         "offset {}, which cannot be read; pass it with moldau group reset",
-                         {self->name(), terms.from.value()});
-      self->drop_read();
-      co_await self->pause_after({wire::ErrorCode::kCorruptMessage});
-    }
+  // A queue that keeps up reads little, and must not wait behind those that load a backlog.
+  rt::Semaphore* turn =
+      terms.bytes_max > AnswerBudget::kSmallRecordBytes ? &shares.outline_reads() : nullptr;
+  if (turn == nullptr || co_await turn->acquire(1, shares.scope().token())) {
+    std::optional<Problem> problem = co_await self->learn(terms, view, turn);
+    if (turn != nullptr) turn->release(1);
+    if (problem) co_await self->pause_after(std::move(*problem));
   }
   self->learning_ = false;
   self->wake_waiters();
 }
 
-// librdkafka acknowledges no gap of a response without a record. Such an offset would hold up its
-// key for all locks and back-offs that the delivery limit allows.
+rt::Task<std::optional<Problem>> SharePartition::learn(ReadTerms terms, std::uint64_t view,
+                                                       rt::Semaphore* turn) {
+  if (view != view_) co_return std::nullopt;
+  const base::Offset from = terms.position.fetch_offset;
+  Recipient reader{.pace = Recipient::Pace::kPrompt};
+  AnswerBudget::Hold hold(shares_->shard().answer_budget());
+  const bool is_new = !ahead_.stretch().offsets.contains(from);
+  std::expected<ReadAhead, Problem> read = is_new ? ReadAhead() : ahead_;
+  if (is_new) {
+    terms.bytes_max = std::min(terms.bytes_max, hold.budget().fetch_bytes_max());
+    static_cast<void>(hold.try_batch(terms.bytes_max));
+    ReadOutcome outcome = co_await read_with_memory(terms, &hold, &reader, turn);
+    if (view != view_) co_return std::nullopt;
+    read = parse_read(terms, std::move(outcome));
+    if (!read) co_return std::move(read.error());
+    if (read->stretch().offsets.size() == 0) co_return std::nullopt;
+    hold.set(read->size());
+  }
+  const OutlineTerms wanted{from, kOutlineRecordsMax, shares_->secret()};
+  const std::optional<share::Outline> outline =
+      co_await rt::run_work(shares_->loop(), [&] { return outline_records(*read, wanted); });
+  if (look() == nullptr || view != view_) co_return std::nullopt;
+  if (!outline) {
+    shares_->log().write(base::LogLevel::kError,
+                         "cannot deliver {}: order and delay need the records of the batch at "
+                         "offset {}, which cannot be read; pass it with moldau group reset",
+                         {name(), from.value()});
+    if (!is_new) drop_read();
+    co_return Problem{wire::ErrorCode::kCorruptMessage};
+  }
+  std::size_t runs = outline->records.size();
+  while (runs > 0 && !reserve_runs(runs)) runs /= 2;
+  const std::size_t charged = charge_.runs() - std::min(charge_.runs(), runs_needed(0));
+  deliveries_->learn(*outline, std::clamp(charged, kScheduledRunsFree, share::kScheduledRunsMax));
+  // The read stays only if the next delivery comes from it.
+  const std::optional<base::Offset> next = deliveries_->next_offset();
+  if (is_new && !reading_ && !sifting_ && next && next != deliveries_->unknown_offset() &&
+      read->stretch().offsets.contains(*next)) {
+    drop_read();
+    set_read(std::move(*read));
+    sifted_ = true;
+  }
+  changed();
+  co_return std::nullopt;
+}
+
+// librdkafka acknowledges no gap of a response without a record. Such an offset would come again
+// until its delivery limit, and hold up its key meanwhile.
 bool SharePartition::sifts() {
-  if (!settings_->rules.lets_records_wait() || std::exchange(sifted_, true)) return false;
+  if (std::exchange(sifted_, true)) return false;
   if (std::ranges::none_of(ahead_.stretch().batches, &share::LogBatch::sparse)) return false;
   sifting_ = true;
   ahead_used_at_ = now();
-  shares_->scope().spawn(
-      sift_later(shared_from_this(), ahead_, deliveries_->seen_unfinished(), view_));
+  shares_->scope().spawn(sift_later(shared_from_this(), ahead_, view_));
   return true;
 }
 
 rt::Task<> SharePartition::sift_later(std::shared_ptr<SharePartition> self, ReadAhead read,
-                                      std::vector<share::Offsets> unfinished, std::uint64_t view) {
+                                      std::uint64_t view) {
+  const std::array offsets{read.stretch().offsets};
   std::vector<share::Offsets> removed =
-      co_await rt::run_work(self->shares_->loop(), [&] { return removed_among(read, unfinished); });
-  if (self->look() != nullptr && view == self->view_) {
-    if (self->deliveries_->pass_removed(removed)) self->removed_ = std::move(removed);
-    self->changed();
-  }
+      co_await rt::run_work(self->shares_->loop(), [&] { return removed_among(read, offsets); });
+  if (view == self->view_) self->removed_ = std::move(removed);
   self->sifting_ = false;
   self->ahead_used_at_ = self->now();
   self->work_.notify_all();

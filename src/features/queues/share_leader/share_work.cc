@@ -184,11 +184,12 @@ void ShareWork::acquire(SharePartition& partition, ShareItem& item) {
   left_.from = base::Offset(0);
   for (bool may_read = false;;) {
     left_.has_records = !item.acquired.empty();
+    left_.has_others = has_records_;
     left_.first_may_exceed = !has_records_;
     const share::Acquisition got = partition.acquire(left_, item.records);
     for (const share::Acquired& range : got.ranges)
       share::append_range(item.acquired, range, left_);
-    left_.records_max -= got.records;
+    left_.records_max = got.alone ? 0 : left_.records_max - got.records;
     left_.bytes_max -= std::min(left_.bytes_max, got.bytes);
     has_records_ = has_records_ || got.records > 0;
     hold_.set(hold_.bytes() + got.bytes);
