@@ -172,7 +172,7 @@ rt::Task<StartResult<void>> Broker::start() {
 
 rt::Task<StartResult<void>> Broker::bring_up() {
   incarnation_ = rt::random_uuid(loop0());
-  CO_TRY(object_stores_.check_settings());
+  CO_TRY(co_await object_stores_.check_settings());
   CO_TRY(co_await load_security());
   stage_ = "opening its data directories";
   CO_TRY(co_await open_storage());

@@ -39,7 +39,8 @@ rt::Task<std::expected<void, std::string>> check_start(rt::Loop* loop,
                                                        const config::BrokerConfig* config) {
   const std::array loops{loop};
   CO_TRY(co_await check_new_directories(loop, config));
-  CO_TRY(objects::Stores(loops, *config).check_settings());
+  const objects::Stores stores(loops, *config);
+  CO_TRY(co_await stores.check_settings());
   CO_TRY(co_await check_listeners(loop, config));
   Logins logins({.loops = loops, .config = config, .fetch = &client::fetch_from_provider});
   const auto loaded = co_await logins.load();

@@ -2,11 +2,14 @@
 
 #include <utility>
 
+#include "base/text.h"
+#include "config/tier_settings.h"
 #include "objects/directory_store.h"
 #include "objects/rationed_store.h"
 #include "objects/s3_store.h"
 #include "objects/settings.h"
 #include "rt/call.h"
+#include "rt/disk.h"
 
 namespace moldau::objects {
 namespace {
@@ -46,9 +49,11 @@ class RefusingStore final : public Store {
 Stores::Stores(rt::Loops loops, const config::BrokerConfig& config)
     : loops_(loops), url_(store_url(config)), stores_(loops.size()) {
   auto settings = read_settings(config);
-  if (!settings && config.layers.get("moldau.tier.url").value_or("").contains(url_) &&
-      url_ != "none") {
-    problem_ = settings.error();
+  const bool is_default =
+      base::trim(config.layers.get("moldau.tier.url").value_or(""), base::kWhitespace).empty();
+  if (!settings && !is_default && url_ != "none") problem_ = settings.error();
+  if (settings && is_default && config.is_broker && config::resolve_tier(config.layers).enabled) {
+    default_folder_ = std::get<DirectorySettings>(*settings).path;
   }
   opener_ = [settings = std::move(settings), url = url_,
              conditions = std::make_shared<S3Conditions>(),
@@ -63,9 +68,14 @@ Stores::Stores(rt::Loops loops, const config::BrokerConfig& config)
   };
 }
 
-std::expected<void, std::string> Stores::check_settings() const {
-  if (problem_.empty()) return {};
-  return std::unexpected(problem_);
+rt::Task<std::expected<void, std::string>> Stores::check_settings() const {
+  if (!problem_.empty()) co_return std::unexpected(problem_);
+  // Releases before 0.22.0 have created stores there.
+  if (default_folder_.empty() || co_await loops_.front()->disk().info(default_folder_))
+    co_return {};
+  co_return std::unexpected(
+      "remote.log.storage.system.enable needs moldau.tier.url, because a store beside the data "
+      "would be lost with it. Set it to s3://BUCKET/PREFIX, or to file:///PATH on another disk");
 }
 
 Store& Stores::of(rt::Loop& loop) {

@@ -23,12 +23,15 @@ class Stores {
   // If the settings are unusable, every call of the stores fails with kRefused and the reason.
   Stores(rt::Loops loops, const config::BrokerConfig& config);
 
-  // Fails with a sentence if moldau.tier.url is set and the settings are unusable: such a node must
-  // not start.
-  [[nodiscard]] std::expected<void, std::string> check_settings() const;
+  // Fails with a sentence if moldau.tier.url is set and the settings are unusable, or if a new tier
+  // lacks that setting: such a node must not start. Loop 0.
+  [[nodiscard]] rt::Task<std::expected<void, std::string>> check_settings() const;
 
   // Puts the simulator's store in the place of the configured one. Call it before the first of().
-  void replace(Opener opener) { opener_ = std::move(opener); }
+  void replace(Opener opener) {
+    opener_ = std::move(opener);
+    default_folder_.clear();
+  }
 
   // Returns the loop's store. Call it only on that loop.
   [[nodiscard]] Store& of(rt::Loop& loop);
@@ -44,6 +47,8 @@ class Stores {
 
   rt::Loops loops_;
   std::string problem_;
+  // The store beside the data, if this broker has a tier and no moldau.tier.url.
+  std::string default_folder_;
   std::atomic<bool> used_ = false;
   std::string url_;
   Opener opener_;

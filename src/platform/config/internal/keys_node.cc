@@ -261,7 +261,8 @@ constexpr Key kNodeRows[] = {
      "How old a committed record of a tiered topic may get before it is in the store."},
     {"moldau.tier.url", Type::kString, "", any(), Importance::kMedium, Update::kReadOnly, kHonoured,
      "The object store of tiered topics, the same for all nodes: s3://BUCKET/PREFIX, file:///PATH "
-     "or none. Empty: the first of log.dirs with -tier appended."},
+     "or none. A new tier needs it. Empty: a store that exists at the first of log.dirs with -tier "
+     "appended."},
     {"moldau.tier.s3.endpoint", Type::kString, "", any(), Importance::kMedium, Update::kReadOnly,
      kHonoured, "https://HOST:PORT or http://HOST:PORT of an S3 server; empty for AWS."},
     {"moldau.tier.s3.fips", Type::kBoolean, "false", any(), Importance::kLow, Update::kReadOnly,
