@@ -19,7 +19,9 @@ std::string_view named_origin(std::string_view topic) {
   // The mirror of a topic that is set aside can diverge too.
   for (;;) {
     const std::string_view stem = topic.substr(0, topic.find_last_not_of("-0123456789") + 1);
-    if (stem == topic || !(stem.ends_with(".diverged") || stem.ends_with(".rescued"))) return topic;
+    const bool is_aside =
+        stem.ends_with(".diverged") || stem.ends_with(".rescued") || stem.ends_with(".behind-cut");
+    if (stem == topic || !is_aside) return topic;
     topic = stem.substr(0, stem.rfind('.'));
   }
 }
@@ -54,8 +56,9 @@ AclDecision decide_access(const AclSet& acls, const AclPolicy& policy, AclQuesti
   // A prefix such as "TOPIC." is meant for other topics, and gives no right to the origin's
   // records.
   const auto names = [&](std::string_view word) { return own.target->name.contains(word); };
-  const bool is_named = own.target != nullptr && (names(".diverged") || names(".rescued") ||
-                                                  names(".conflicts") || names(kRehearsalPrefix));
+  const bool is_named =
+      own.target != nullptr && (names(".diverged") || names(".rescued") || names(".behind-cut") ||
+                                names(".conflicts") || names(kRehearsalPrefix));
   question.name = origin;
   const AclDecision inherited = acls.decide(policy, question);
   const bool is_open = inherited.allowed && inherited.ground == AclDecision::Ground::kNoAcls;

@@ -1,7 +1,7 @@
 // A topic is "set aside" if the cluster has filled it with records of another topic, its origin:
-// TOPIC.diverged-N, TOPIC.conflicts, TOPIC.rescued-P-N or __rehearsal.TOPIC. No pattern
-// subscription matches such a topic, and the ACLs of its origin apply to it. The functions are
-// pure, and run on any loop.
+// TOPIC.diverged-N, TOPIC.conflicts, TOPIC.rescued-P-N, TOPIC.behind-cut-N or __rehearsal.TOPIC. No
+// pattern subscription matches such a topic, and the ACLs of its origin apply to it. The functions
+// are pure, and run on any loop.
 #pragma once
 
 #include <string_view>
