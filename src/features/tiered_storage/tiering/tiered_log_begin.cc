@@ -197,7 +197,12 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   if (shorter) *look = Look::kMust;
   // It has taken records since its start, while the store was away: they are nowhere else.
   const bool has_grown = shorter && clean && log_->end_offset() > opened_end_;
-  const bool went_on = has_grown || has_trimmed_its_witnesses(*log_, found, visit->facts);
+  // The former owner has uploaded more since the take-over compared them, and maybe not everywhere.
+  const bool was_overtaken =
+      shorter && clean && !log_->lost_from() && found.leader_epoch != base::kNoLeaderEpoch &&
+      config::begins_between(visit->facts.era_epoch, found.leader_epoch, visit->facts.epoch);
+  const bool went_on =
+      has_grown || was_overtaken || has_trimmed_its_witnesses(*log_, found, visit->facts);
   const bool acknowledged = clean || visit->facts.sole;
   const Copies copies{&tier_->loop(), log_, &visit->store(), &found};
   const bool may_begin = usable && !stays_as_it_is(*tier_, found);
