@@ -6,8 +6,10 @@
 
 namespace moldau::sim {
 
-// Right after the only twin has become safe. `unmarked`: records of transactions whose markers a
+// Right after the only twin has become safe, or was refused the store. `known`: the records of the
+// cluster that has written the store last. `unmarked`: records of transactions whose markers a
 // fault may have taken, so that a restore has their bytes, and aborts them. False with a problem.
-[[nodiscard]] bool audit_eras(EraWorld& world, EraOperator& person, const RecordSet& unmarked);
+[[nodiscard]] bool audit_eras(EraWorld& world, EraOperator& person, const RecordSet& known,
+                              const RecordSet& unmarked);
 
 }  // namespace moldau::sim

@@ -86,6 +86,8 @@ bool EraLoad::end(EraSite& owner) {
 std::string EraLoad::any_topic(const EraSite& site) {
   std::vector<std::string> topics = site.topics();
   if (&site != source_) std::erase(topics, kEraMirror);
+  std::erase(topics, kEraOrders);
+  std::erase(topics, kEraInvoices);
   return topics.empty() ? "" : topics[rng().below(topics.size())];
 }
 
@@ -225,12 +227,35 @@ bool EraLoad::purge_input(EraSite& site) {
   if (!send(site, {.records = records}).empty()) return true;
   const EraRecord last = ledger().at(*records.rbegin());
   const base::TopicPartition id{base::TopicName(topic), last.partition};
-  if (!person_->commit_job(site, {id, last.offset}) || !world_->run_for(up_to(rng(), 3s)) ||
-      !person_->commit_job(site, {id, last.offset + 1})) {
+  if (!person_->commit(site, "purger", {id, last.offset}) || !world_->run_for(up_to(rng(), 3s)) ||
+      !person_->commit(site, "purger", {id, last.offset + 1})) {
     return false;
   }
   person_->trim(site, id, last.offset + 1, ledger().in_log(site.history, topic));
   return write(site, topic);
+}
+
+bool EraLoad::begin_billing(EraSite& site) {
+  RegionSettings settings = small_segments();
+  settings.emplace_back(kEraTierKey, "true");
+  settings.emplace_back(kEraLocalKey, "1");
+  for (const char* name : {kEraOrders, kEraInvoices}) {
+    const client::NewTopic topic{
+        .name = base::TopicName(name), .partitions = 1, .configs = settings};
+    if (!person_->create_topic(site, topic)) return false;
+  }
+  return bill(site);
+}
+
+bool EraLoad::bill(EraSite& site) {
+  const RecordSet order = draw_records(site, kEraOrders, 1);
+  const RecordSet invoices = draw_records(site, kEraInvoices, 2);
+  if (!send(site, {.records = order}).empty() || !send(site, {.records = invoices}).empty()) {
+    return true;
+  }
+  person_->rules().add_bill(*order.begin(), invoices);
+  const base::TopicPartition id{base::TopicName(kEraOrders), base::PartitionIndex(0)};
+  return person_->commit(site, kEraBilling, {id, ledger().at(*order.begin()).offset + 1});
 }
 
 bool EraLoad::switch_tier(EraSite& site, const std::string& topic) {

@@ -26,6 +26,9 @@ class EraLoad {
   [[nodiscard]] bool tier_a_topic(EraSite& site);
   // The job commits a part of a partition, and later all of it, which it then trims.
   [[nodiscard]] bool purge_input(EraSite& site);
+  // Creates the topics of the job that turns orders into invoices.
+  [[nodiscard]] bool begin_billing(EraSite& site);
+  [[nodiscard]] bool bill(EraSite& site);
   // Every topic takes a transaction, and the mirror catches up.
   [[nodiscard]] bool end(EraSite& owner);
 

@@ -22,7 +22,6 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr int kAdviceRoundsMax = 6;
-constexpr const char* kEraJob = "job";
 constexpr base::Duration kEraJobPatience = 8s;
 // Until every broker has a change of the metadata.
 constexpr base::Duration kMetadataSpreads = 200ms;
@@ -49,26 +48,10 @@ rt::Task<client::ClientResult<base::TopicId>> grow_era_topic(client::Cluster* cl
   co_return outcomes.front().result;
 }
 
-rt::Task<client::ClientResult<void>> commit_era_job(client::Cluster* cluster,
+rt::Task<client::ClientResult<void>> commit_era_job(client::Cluster* cluster, std::string group,
                                                     client::CommittedOffset offset) {
   client::GroupAdmin admin(*cluster);
-  co_return co_await admin.commit(base::GroupId(kEraJob), {std::move(offset)});
-}
-
-// Yields the job's offsets that lie below the start of their partition.
-rt::Task<client::ClientResult<std::vector<client::CommittedOffset>>> skips_of_era_job(
-    client::Cluster* cluster) {
-  client::GroupAdmin groups(*cluster);
-  client::Admin admin(*cluster);
-  std::vector<client::CommittedOffset> skips;
-  const auto offsets = CO_TRY(co_await groups.committed(base::GroupId(kEraJob)));
-  for (const client::CommittedOffset& one : offsets) {
-    const client::TopicInfo topic = CO_TRY(co_await cluster->topic(one.partition.topic));
-    const auto ranges = co_await admin.offsets(topic);
-    const auto& range = ranges.at(static_cast<std::size_t>(one.partition.partition.value()));
-    if (range && one.offset < range->earliest) skips.push_back(one);
-  }
-  co_return skips;
+  co_return co_await admin.commit(base::GroupId(group), {std::move(offset)});
 }
 
 rt::Task<client::ClientResult<void>> set_era_topic(client::Cluster* cluster, std::string topic,
@@ -175,12 +158,12 @@ bool EraOperator::grow(EraSite& site, const std::string& topic, std::int32_t par
               : world_->fail(what + ": " + done.error().message);
 }
 
-bool EraOperator::commit_job(EraSite& site, const client::CommittedOffset& offset) {
-  const std::string what = fmt::format("the job at {} commits {} in {}", site.name(),
+bool EraOperator::commit(EraSite& site, const std::string& group,
+                         const client::CommittedOffset& offset) {
+  const std::string what = fmt::format("{} at {} commits {} in {}", group, site.name(),
                                        offset.offset.value(), offset.partition.to_string());
   world_->note(what);
-  has_job_ = true;
-  const auto done = world_->ask(site, &commit_era_job, offset);
+  const auto done = world_->ask(site, &commit_era_job, group, offset);
   return done.has_value() || world_->fail(what + ": " + done.error().message);
 }
 
@@ -228,83 +211,14 @@ wire::ManageTierResponse EraOperator::run(const EraSite& site,
     if (const std::string advice = unfit_advice(one.text); !advice.empty()) {
       world_->fail(fmt::format("the advice '{}' may destroy a last copy: {}", advice, one.text));
     }
-    if (request.take_over && request.from.empty() &&
-        (one.text.contains("can be torn") || one.text.contains("can tear"))) {
-      may_be_torn_below = world_->ledger().size();
-    }
   }
   return response;
 }
 
-bool EraOperator::follow_settings(EraSite& site, const wire::ManageTierResponse& response) {
-  for (const auto& finding : response.findings) {
-    const auto words = words_behind(finding.text, "`moldau config set topic ");
-    if (words.empty() || !finding.unsafe) continue;
-    std::vector<client::SettingChange> changes;
-    for (const std::string& word : words) {
-      const std::size_t sign = word.find('=');
-      if (sign != word.npos) changes.push_back({word.substr(0, sign), word.substr(sign + 1)});
-    }
-    if (finding.text.contains("link is paused")) {
-      paused_link_ = true;
-      if (!command_link(site, client::link_request(wire::LinkCommand::kPause, kEraLink)))
-        return false;
-    }
-    if (finding.text.contains("remote.storage.enable=true")) {
-      world_->mark("topic tiered as a finding advises");
-    }
-    if (!set(site, words.front(), std::move(changes))) return false;
-  }
-  return true;
-}
-
-bool EraOperator::follow_partitions(EraSite& site, const wire::ManageTierResponse& response) {
-  for (const auto& finding : response.findings) {
-    // TOPIC --partitions N
-    const auto words = words_behind(finding.text, "`moldau topic alter ");
-    if (words.size() != 3) continue;
-    world_->mark("partitions added as a finding advises");
-    const auto count = static_cast<std::int32_t>(base::parse_integer(words[2]).value_or(0));
-    if (!grow(site, words[0], count)) return false;
-  }
-  return true;
-}
-
-bool EraOperator::names_skipping_job(const EraSite& site,
-                                     const wire::ManageTierResponse& response) {
-  if (!has_job_) return true;
-  const auto skips = world_->ask(site, &skips_of_era_job);
-  if (!skips) return world_->fail("the job's offsets: " + skips.error().message);
-  for (const client::CommittedOffset& one : *skips) {
-    const std::string_view topic = one.partition.topic.view();
-    // Retention goes on after the command.
-    if (site.setting(topic, "remote.storage.enable") != "true" ||
-        base::parse_integer(site.setting(topic, "retention.bytes")).value_or(-1) >= 0) {
-      continue;
-    }
-    const std::string words =
-        fmt::format("{} offsets {} to", one.partition.to_string(), one.offset.value());
-    const auto names_it = [&](const auto& finding) { return finding.text.contains(words); };
-    if (std::ranges::none_of(response.findings, names_it)) {
-      return world_->fail("the job skips in silence: " + words + " the start");
-    }
-    world_->mark("group named that skips records");
-  }
-  return true;
-}
-
-bool EraOperator::has_synced_partitions(const EraSite& site) {
-  EraLedger& ledger = world_->ledger();
-  for (const std::size_t number : ledger.synced.held & ledger.owed() & world_->in_store()) {
-    const EraRecord& record = ledger.at(number);
-    const broker::ImagePtr image = site.image();
-    const metadata::Topic* topic = image->topic(record.topic);
-    // Its operator may have turned the tier off.
-    if (topic == nullptr || ledger.ever_untiered.contains(record.topic)) continue;
-    if (topic->partitions.find(record.partition) != nullptr) continue;
-    return world_->fail(site.name() + " has no partition for " + ledger.text_of({number}));
-  }
-  return true;
+std::optional<wire::ManageTierResponse> EraOperator::sync(const EraSite& site) {
+  auto response = run(site, client::tier_request(wire::TierCommand::kSync, kEraJobPatience));
+  if (client::is_safe(response) && !rules_.after_sync(site)) return std::nullopt;
+  return response;
 }
 
 bool EraOperator::drill(EraSite& owner) {
@@ -316,33 +230,76 @@ bool EraOperator::drill(EraSite& owner) {
        run(owner, client::tier_request(wire::TierCommand::kListClusters)).backups) {
     if (backup.own) request.life = backup.life;
   }
-  request.take_over = true;
+  request.take_over = request.accept_loss = true;
   world_->asker = &spare;
   const bool refused = alarms_of(run(spare, request)).contains("still runs");
   world_->asker = nullptr;
   if (refused) {
     world_->mark("drill beside a running owner");
     if (!spare.topics().empty()) return world_->fail("a refused take-over has restored topics");
-    request.take_over = false;
-    if (!names_skipping_job(spare, run(spare, request))) return false;
+    const RecordSet* known = request.life < 0 ? nullptr : &owner.history.held;
+    if (!restore_into(spare, {.from = request.from, .life = request.life}, known)) return false;
   }
   world_->discard(spare);
   return world_->verify_all();
 }
 
-std::optional<EraRestore> EraOperator::restore(const RestoreFlags& flags) {
-  EraSite& spare = world_->add_stranger("spare", &world_->store());
-  if (!world_->start(spare) || !world_->run_for(1s)) return std::nullopt;
+std::optional<EraRestore> EraOperator::restore_into(EraSite& spare, const RestoreFlags& flags,
+                                                    const RecordSet* known) {
   wire::ManageTierRequest request = client::tier_request(wire::TierCommand::kRestore);
   request.from = flags.from;
   request.life = flags.life;
   if (!flags.topic.empty()) request.topics.emplace_back(flags.topic);
   world_->note(fmt::format("life {} is restored {}", flags.life, flags.topic));
-  EraRestore restored{.response = run(spare, request),
-                      .served = world_->read(spare),
-                      .with_aborted = world_->read(spare, false).records()};
+  const EraRules::Stored before = rules_.stored();
+  EraRestore restored{.response = run(spare, request)};
+  const auto is_loss = [](const auto& count) { return count.name == "losses" && count.value > 0; };
+  if (std::ranges::any_of(restored.response.counts, is_loss)) {
+    world_->mark("restore refused until its loss is accepted");
+    if (client::is_safe(restored.response) || !spare.topics().empty()) {
+      world_->fail("a restore names a loss, and goes on");
+      return std::nullopt;
+    }
+    request.accept_loss = true;
+    restored.response = run(spare, request);
+  }
+  restored.served = world_->read(spare);
+  restored.with_aborted = world_->read(spare, false).records();
+  // It has said so if no backup has offsets that fit the store.
+  const auto is_of_offsets = [](const auto& finding) { return finding.subject == "offsets"; };
+  const bool vouches = known != nullptr && !may_have_holes && client::is_safe(restored.response) &&
+                       std::ranges::none_of(restored.response.findings, is_of_offsets);
+  if (vouches && !rules_.after_restore(spare, restored.served.records(), *known, before)) {
+    return std::nullopt;
+  }
+  return restored;
+}
+
+std::optional<EraRestore> EraOperator::restore(const RestoreFlags& flags, const RecordSet* known) {
+  EraSite& spare = world_->add_stranger("spare", &world_->store());
+  if (!world_->start(spare) || !world_->run_for(1s)) return std::nullopt;
+  std::optional<EraRestore> restored = restore_into(spare, flags, known);
   world_->discard(spare);
   return restored;
+}
+
+bool EraOperator::remove(EraSite& site, const std::string& folder) {
+  constexpr base::Milliseconds64 kWaited = std::chrono::hours(25);
+  for (auto& [key, object] : world_->store().objects()) {
+    object.modified = object.modified - kWaited.count();
+  }
+  auto request = client::tier_request(wire::TierCommand::kRemove);
+  request.from = folder;
+  request.execute = true;
+  const EraRules::Stored before = rules_.stored();
+  world_->contender = &site;
+  const bool is_whole = client::is_safe(run(site, request));
+  if (is_whole) world_->mark("folder removed");
+  if (is_whole && before.holds_invoices && site.shape().cluster_id != folder &&
+      folder == world_->cluster_id()) {
+    return world_->fail("a removal succeeds, although a topic is held");
+  }
+  return rules_.after_removal(before);
 }
 
 // They stay owed: the restore leaves them in the rescue folder.
@@ -401,26 +358,33 @@ bool EraOperator::take_over(EraSite& site) {
   wire::ManageTierRequest request = client::tier_request(wire::TierCommand::kSync, kEraJobPatience);
   request.take_over = true;
   world_->contender = &site;
+  world_->changed_by_contender.clear();
+  const auto is_copy = [&site] {
+    return metadata::era_of(*site.image()).value_or(config::Era{.is_copy = true}).is_copy;
+  };
   const bool was_copy = metadata::era_of(*site.image()).value_or(config::Era()).is_copy;
-  wire::ManageTierResponse response;
+  const EraRules::Stored before = rules_.stored();
   for (int round = 1;; ++round) {
-    response = run(site, request);
-    const auto era = metadata::era_of(*site.image());
-    const bool refused = !response.done || alarms_of(response).contains("not taken over");
-    if (era && !era->is_copy && !refused) break;
-    if (round == kAdviceRoundsMax) return world_->fail("no take-over: " + alarms_of(response));
-    if (!follow_settings(site, response) || !follow_partitions(site, response) ||
-        !world_->run_for(1s))
-      return false;
+    const wire::ManageTierResponse response = run(site, request);
+    const std::string alarms = alarms_of(response);
+    if (response.done && !is_copy() && !alarms.contains("not taken over")) break;
+    if (alarms.contains("is behind it. Run `moldau tier restore")) {
+      world_->mark("take-over refused");
+      world_->contender = nullptr;
+      site.history.owns_store = false;
+      return world_->changed_by_contender.empty() ||
+             world_->fail("a refused take-over has changed " + world_->changed_by_contender);
+    }
+    if (round == kAdviceRoundsMax) return world_->fail("no take-over: " + alarms);
+    if (!world_->run_for(1s)) return false;
   }
   if (!world_->run_for(tiering::kEraLease)) return false;
   if (EraSite* former = world_->owner()) former->history.owns_store = false;
   world_->ledger().take_over(site.history);
   world_->contender = nullptr;
-  // A cluster that may have been the original compares no groups.
-  if (was_copy && !(has_synced_partitions(site) && names_skipping_job(site, response)))
-    return false;
-  return !std::exchange(paused_link_, false) || resume_link(site);
+  // A cluster that passes for the original is not compared with the store.
+  if (was_copy) world_->mark("take-over by a copy that lacks only steps");
+  return !was_copy || rules_.after_take_over(site, before);
 }
 
 bool EraOperator::make_safe(EraSite& site) {
@@ -434,8 +398,9 @@ bool EraOperator::make_safe(EraSite& site) {
     if (client::is_safe(checked) && !served.obstacle.empty()) {
       return world_->fail("the check passes, and a consumer fails: " + served.obstacle);
     }
-    const auto synced = run(site, client::tier_request(wire::TierCommand::kSync, kEraJobPatience));
-    alarms = alarms_of(checked) + alarms_of(synced);
+    const auto synced = sync(site);
+    if (!synced) return false;
+    alarms = alarms_of(checked) + alarms_of(*synced);
     if (alarms.empty()) {
       EraLedger& ledger = world_->ledger();
       ledger.synced = site.history;
@@ -446,7 +411,8 @@ bool EraOperator::make_safe(EraSite& site) {
       return true;
     }
     // The brokers get one round to mend what they can.
-    checked.findings.insert(checked.findings.end(), synced.findings.begin(), synced.findings.end());
+    checked.findings.insert(checked.findings.end(), synced->findings.begin(),
+                            synced->findings.end());
     if (round > 0 && !follow_give_ups(site, checked)) return false;
     if (!world_->run_for(2s)) return false;
   }

@@ -11,7 +11,7 @@
 #include "client/group_admin.h"
 #include "client/link_admin.h"
 #include "client/settings_admin.h"
-#include "sim/scenario/era_world.h"
+#include "sim/scenario/era_rules.h"
 #include "wire/manage_tier_request.h"
 #include "wire/manage_tier_response.h"
 
@@ -41,8 +41,8 @@ class EraOperator {
   [[nodiscard]] bool set(EraSite& site, const std::string& topic,
                          std::vector<client::SettingChange> changes);
   [[nodiscard]] bool grow(EraSite& site, const std::string& topic, std::int32_t partitions);
-  // For the group of the job that purges its input.
-  [[nodiscard]] bool commit_job(EraSite& site, const client::CommittedOffset& offset);
+  [[nodiscard]] bool commit(EraSite& site, const std::string& group,
+                            const client::CommittedOffset& offset);
   // It means to delete those of `known` that lie below the offset.
   void trim(EraSite& site, const base::TopicPartition& partition, base::Offset below,
             const RecordSet& known);
@@ -53,32 +53,36 @@ class EraOperator {
   // A job of `moldau tier`. One that fails has that as an unsafe finding.
   [[nodiscard]] wire::ManageTierResponse run(const EraSite& site,
                                              const wire::ManageTierRequest& request);
-  // Into a new cluster, which is read and discarded.
-  [[nodiscard]] std::optional<EraRestore> restore(const RestoreFlags& flags);
+  // Into a new cluster, which is read and discarded. `known`: the records of the cluster that has
+  // written the store last, if that is the one to be restored.
+  [[nodiscard]] std::optional<EraRestore> restore(const RestoreFlags& flags,
+                                                  const RecordSet* known = nullptr);
+  // Of the folder of the store, a day after its last write.
+  [[nodiscard]] bool remove(EraSite& site, const std::string& folder);
   // A new cluster is refused the objects of the running owner, and then copies them.
   [[nodiscard]] bool drill(EraSite& owner);
+  // A site that is behind the store is refused, and does not own it afterwards.
   [[nodiscard]] bool take_over(EraSite& site);
+  // Yields nothing with a problem, and else the sync's response.
+  [[nodiscard]] std::optional<wire::ManageTierResponse> sync(const EraSite& site);
   // Until `moldau tier check` and `sync` pass at the owner. Whenever the check does, all is served.
   [[nodiscard]] bool make_safe(EraSite& site);
+
+  [[nodiscard]] EraRules& rules() { return rules_; }
 
   // Else no finding may advise to give records up.
   bool may_have_holes = false;
   std::size_t may_be_torn_below = 0;  // the number of a record
 
  private:
-  [[nodiscard]] bool follow_settings(EraSite& site, const wire::ManageTierResponse& response);
-  [[nodiscard]] bool follow_partitions(EraSite& site, const wire::ManageTierResponse& response);
-  // The command has named the job's group, if that is to skip records in a tiered topic.
-  [[nodiscard]] bool names_skipping_job(const EraSite& site,
-                                        const wire::ManageTierResponse& response);
-  // The site has a tiered partition for each synced record of its topics that the store has.
-  [[nodiscard]] bool has_synced_partitions(const EraSite& site);
+  // It accepts the losses that a first run names.
+  [[nodiscard]] std::optional<EraRestore> restore_into(EraSite& spare, const RestoreFlags& flags,
+                                                       const RecordSet* known);
   [[nodiscard]] bool follow_give_ups(EraSite& site, const wire::ManageTierResponse& response);
   [[nodiscard]] bool save_orphans(const wire::ManageTierResponse& response);
 
   EraWorld* world_;
-  bool paused_link_ = false;
-  bool has_job_ = false;
+  EraRules rules_{*world_};
 };
 
 // Its unsafe findings; empty without one.

@@ -64,9 +64,13 @@ EraWorld::EraWorld(const WorldOptions& options)
 void EraWorld::check_writer(const rt::Loop& loop, const std::string& key) {
   if (!key.starts_with(cluster_id_) || !problems_.empty()) return;
   for (const EraSite& site : sites_) {
-    if (!site.has(loop) || site.history.owns_store || &site == contender) continue;
+    if (!site.has(loop) || site.history.owns_store) continue;
     if (key.starts_with(tier::eras_prefix(cluster_id_)) &&
         (&site == asker || only_asks_for_step(site, loop))) {
+      continue;
+    }
+    if (&site == contender) {
+      changed_by_contender = key;
       continue;
     }
     // A restore gathers the orphans there.

@@ -69,6 +69,7 @@ class EraWorld {
   [[nodiscard]] bool verify_all();
   // The records of which the fault takes the last copy are owed no more.
   void destroy(const std::function<void()>& fault);
+  [[nodiscard]] RecordSet in_object(const std::string& key);
   [[nodiscard]] RecordSet in_store();
   // There, or on the disks of a twin.
   [[nodiscard]] RecordSet kept();
@@ -78,12 +79,11 @@ class EraWorld {
   bool store_is_away = false;
   std::string stuck_folder;            // uploads of records fail there
   const EraSite* contender = nullptr;  // it is taking over, and may write beside the owner
+  std::string changed_by_contender;    // the last such key
   const EraSite* asker = nullptr;      // it may ask the owner for a step
   std::uint64_t crashes = 0;
 
  private:
-  [[nodiscard]] RecordSet in_object(const std::string& key);
-
   void check_writer(const rt::Loop& loop, const std::string& key);
 
   Problems problems_;

@@ -6,6 +6,7 @@
 
 #include <fmt/core.h>
 
+#include "config/protection.h"
 #include "metadata/era_of.h"
 #include "sim/scenario/era_audit.h"
 #include "sim/scenario/era_load.h"
@@ -21,7 +22,7 @@ using namespace std::chrono_literals;
 // Within this time a broker looks at the store again, and acts on what it finds.
 constexpr base::Duration kEraNoticeTime = 4s;
 
-// One of so many seeds has drills, a job that purges its input, and added partitions.
+// One of so many seeds has drills, jobs, a hold, and added partitions.
 constexpr std::uint64_t kEraDrillEvery = 3;
 
 // From the note in the journal to the removal of the files.
@@ -50,8 +51,11 @@ class EraScript {
   WorldReport run() {
     bool well = begin();
     if (well && rng().chance(1, 4)) well = everyday();
-    for (std::uint64_t left = 1 + rng().below(3); well && left > 0; --left) well = round();
-    static_cast<void>(well && end());
+    for (std::uint64_t left = 1 + rng().below(3); well && left > 0 && world_.owner() != nullptr;
+         --left) {
+      well = round();
+    }
+    static_cast<void>(well && (world_.owner() != nullptr ? end() : end_without_owner()));
     return world_.report();
   }
 
@@ -65,7 +69,7 @@ class EraScript {
     original.history.owns_store = true;
     const auto no_mark = [this] { return world_.stored_era() ? "" : "it has no mark"; };
     return world_.start(original) && world_.await(no_mark, "the store is not used") &&
-           load_.begin(original);
+           load_.begin(original) && (!has_drills_ || load_.begin_billing(original));
   }
 
   // Restarts, crashes and outages of the store need no operator.
@@ -97,6 +101,12 @@ class EraScript {
     if (rng().chance(1, 3) && !tear_in_store()) return false;
     if (!world_.verify_all()) return false;
     world_.stuck_folder.clear();
+    // As the disks of a quorum that has lost its last commits, these lack only steps.
+    if (rng().chance(1, 3) &&
+        !(set_store_away(false) && copy_disks() && person_.make_safe(*world_.owner()))) {
+      return false;
+    }
+    held_by_owner_ = world_.owner()->history.held;
     known_to_owner_ = world_.owner()->history.held + world_.owner()->history.deleted;
     using Fault = bool (EraScript::*)();
     const auto fault =
@@ -112,7 +122,19 @@ class EraScript {
         !load_.purge_input(site) || !world_.run_for(up_to(rng(), 3s))) {
       return false;
     }
-    return rng().chance(1, 2) || person_.drill(site);
+    if (rng().chance(1, 2) &&
+        !person_.set(site, kEraInvoices, {{std::string(config::kHoldsKey), "case"}})) {
+      return false;
+    }
+    if (rng().chance(1, 2)) stop_uploads(site, kEraInvoices);
+    if (!load_.bill(site) || !world_.run_for(6s)) return false;
+    return rng().chance(1, 2) || (person_.drill(site) && person_.sync(site).has_value());
+  }
+
+  void stop_uploads(const EraSite& site, const std::string& topic) {
+    world_.stuck_folder = tier::partition_prefix(
+        world_.cluster_id(), {site.image()->topic(topic)->id, base::PartitionIndex(0)});
+    world_.note("the store takes no records in " + world_.stuck_folder);
   }
 
   // The store gets transactions without their records in one partition.
@@ -120,10 +142,7 @@ class EraScript {
     EraSite& site = *world_.owner();
     const std::vector<std::string> topics = site.topics();
     if (topics.empty()) return true;
-    const base::TopicId id = site.image()->topic(topics[rng().below(topics.size())])->id;
-    world_.stuck_folder =
-        tier::partition_prefix(world_.cluster_id(), {id, base::PartitionIndex(0)});
-    world_.note("the store takes no records in " + world_.stuck_folder);
+    stop_uploads(site, topics[rng().below(topics.size())]);
     for (int count = 0; count < 3; ++count) {
       if (!load_.transact(site, nullptr)) return false;
     }
@@ -137,7 +156,18 @@ class EraScript {
     }
     EraSite& owner = *world_.owner();
     return person_.make_safe(owner) && load_.end(owner) && discard_copies() &&
-           person_.make_safe(owner) && audit_eras(world_, person_, unmarked_) && is_quiet(owner);
+           person_.make_safe(owner) && audit_eras(world_, person_, owner.history.held, unmarked_) &&
+           is_quiet(owner);
+  }
+
+  // The owner is lost, and its copy is behind the store.
+  bool end_without_owner() {
+    const History& copy = world_.twins().front()->history;
+    for (const std::size_t number : unmarked_ - copy.held) {
+      if (ledger().at(number).compactable) ledger().release({number});
+    }
+    ledger().release(copy.given_up - world_.in_store());
+    return audit_eras(world_, person_, held_by_owner_, unmarked_);
   }
 
   bool is_quiet(const EraSite& site) {
@@ -202,12 +232,12 @@ class EraScript {
            has_whole_transactions(site);
   }
 
-  // Those that began after the last warning of a command, and the last loss of the store.
+  // Those that began after the last loss of the store.
   bool has_whole_transactions(const EraSite& site) {
     RecordSet expected = world_.tiered_at(site);
     expected.erase(expected.begin(), expected.lower_bound(person_.may_be_torn_below));
     const Served served = world_.read(site);
-    if (expected.empty() || !served.obstacle.empty()) return true;
+    if (!site.history.owns_store || expected.empty() || !served.obstacle.empty()) return true;
     world_.mark("transactions whole after a take-over");
     const std::string broken = ledger().torn(served.records(), expected);
     return broken.empty() || world_.fail(site.name() + ": " + broken);
@@ -373,6 +403,7 @@ class EraScript {
   std::vector<DisksCopy> disks_;
   std::vector<StoreCopy> stores_;
   RecordSet unmarked_;
+  RecordSet held_by_owner_;        // before the last fault
   RecordSet known_to_owner_;       // before the last fault
   RecordSet only_in_freed_files_;  // of the disks that were last put in
 };

@@ -1,5 +1,5 @@
 // The scenario `eras`: a second cluster starts on a copy of the disks, a whole cluster goes back,
-// and the store goes back, in a drawn order. era_ledger.h has the rules.
+// and the store goes back, in a drawn order. era_ledger.h and era_rules.h have the rules.
 #pragma once
 
 #include <array>
@@ -9,7 +9,7 @@
 
 namespace moldau::sim {
 
-inline constexpr std::array<std::string_view, 16> kEraMarks = {
+inline constexpr std::array<std::string_view, 18> kEraMarks = {
     "copy beside the original",
     "copy after the original",
     "cluster goes back",
@@ -21,11 +21,13 @@ inline constexpr std::array<std::string_view, 16> kEraMarks = {
     "leader begins from the store",
     "range given up as a finding advises",
     "restored from the rescue folder",
-    "restored from an earlier life",
     "drill beside a running owner",
-    "partitions added as a finding advises",
-    "topic tiered as a finding advises",
-    "group named that skips records",
+    "take-over refused",
+    "take-over by a copy that lacks only steps",
+    "older disks replaced by a restore",
+    "restore refused until its loss is accepted",
+    "restored job repeats its work",
+    "removal spares a held topic",
 };
 
 [[nodiscard]] WorldReport run_eras(const WorldOptions& options);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/tier_admin.h"
+#include "config/protection.h"
 #include "sim/scenario/cluster.h"
 #include "sim/scenario/cluster_world.h"
 #include "sim/scenario/keyed_load.h"
@@ -210,12 +211,34 @@ class TierWorld {
     if (!tier_.check_store()) return;
     using enum Restore;
     const Restore way = choose({kByCopies, kNone, kByTakeOver, kNone});
-    if (way == kNone || !tier_.command(client::tier_request(wire::TierCommand::kSync))) return;
-    if (!restore(way == kByTakeOver)) return;
+    if (way == kNone || !protect() ||
+        !tier_.command(client::tier_request(wire::TierCommand::kSync)))
+      return;
+    if (!restore(way == kByTakeOver) || !is_protected(way == kByTakeOver)) return;
     keyed_.verify();
     if (!world_.verify()) return;
     world_.write_to_all();
     static_cast<void>(world_.verify() && tier_.catch_up());
+  }
+
+  bool protect() {
+    const auto set = [this](std::string_view key, const char* value) {
+      return set_topic_config(world_, base::TopicName(kCompactedTopic), std::string(key), value);
+    };
+    return set("message.timestamp.type", "LogAppendTime") && set(config::kMinRetentionKey, "1") &&
+           set(config::kRetentionLockKey, "true") && set(config::kHoldsKey, "case") &&
+           trial().run_for(1s);
+  }
+
+  // Only the copy that a drill makes has no lock.
+  bool is_protected(bool is_only_copy) {
+    const broker::ImagePtr image = world_.servers().process(0).broker().image();
+    const config::Protection kept =
+        config::protection_of(image->configs(metadata::ResourceType::kTopic, kCompactedTopic));
+    if (!kept.is_held() || kept.minimum.count() != 1 || kept.lock_end.has_value() != is_only_copy) {
+      trial().problems().add("a restore has changed the protection of a topic");
+    }
+    return trial().problems().empty();
   }
 
   bool restore(bool take_over) {
