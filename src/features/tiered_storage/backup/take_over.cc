@@ -25,7 +25,7 @@ std::string how_to_replace_older_disks(const Job& job) {
   return fmt::format(
       "the store was not taken over, because this cluster is behind it. Run `moldau tier restore "
       "--from {}` in a new cluster, and mirror the topics without a tier from this one: see "
-      "`moldau help recovery#a-tiered-cluster-on-older-disks`",
+      "`moldau help restore#replace-older-disks`",
       job.node()->cluster_id());
 }
 
