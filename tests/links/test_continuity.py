@@ -215,8 +215,8 @@ def test_records_that_a_restore_brings_back_below_a_mirror_count_as_skipped(fold
         skipped = {each["name"]: ranges(each["skipped"]) for each in us.link("eu")["topics"]}
         expect(skipped == {"bets": [(0, "gap", 2, 4)], "empty": [(0, "gap", 0, 9)],
                            "rejoined": [(0, "gap", 0, 4)], "trimmed": []}, skipped)
-        said = us.run("link", "verify", "eu").stdout
-        expect("bets: The link has skipped records" in said, said)
+        said = us.run("link", "verify", "eu", status=1).stdout
+        expect("bets: partition 0, offset 2 at the source. The copy lacks 3 records" in said, said)
         told = us.query("link", "switchover", "eu")
         doubted = sorted(each["topic"] for each in told["doubts"])
         expect(not told["nothing_lost"] and doubted == sorted(topics), told)

@@ -44,6 +44,11 @@ def test_a_link_adds_holds_and_raises_but_never_releases_lowers_or_locks(folder)
         us.run("topic", "hold", "bets", "brief")
         us.run("topic", "hold", "bets", "brief", "--release")
         us.run("topic", "lock", "bets", "--for", "2d", "--execute")
+        for topic in ("bets", "ledger"):
+            configure(eu, topic, f"{MINIMUM}=20d")
+            wait_until_copied(eu, us, topic, 800_000)
+        expect(retention(us, "bets") == (*both, True), "the link has changed a locked minimum")
+        expect(retention(us, "ledger") == ([], 20 * DAY_MS, False), retention(us, "ledger"))
 
         us.run("link", "rehearse", "eu")
         expect("deleted 2 topic" in us.run("link", "rehearse", "eu", "--end").stdout, "rehearsal")

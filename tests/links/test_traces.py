@@ -258,6 +258,46 @@ def test_no_group_skips_records_after_a_failover_while_a_mirror_lags(folder):
 
 
 @guards("link-cut")
+def test_offsets_wait_for_a_stopped_mirror_unless_its_topic_is_deleted(folder):
+    def commit(offset):
+        eu.run("group", "reset", "job", "--topic", "in", "--to", offset, "--execute")
+
+    def copied(offset):
+        us.wait(f"offset {offset}", lambda: us.committed("job") == {("in", 0): offset})
+
+    def waits_at(offset):
+        us.wait("the link says what the offsets wait for",
+                lambda: "out, which has stopped" in (us.link("eu")["cut_problem"] or ""))
+        expect(us.committed("job") == {("in", 0): offset}, us.committed("job"))
+
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        eu.run("topic", "create", "in", "out", "--partitions", 1)
+        eu.write("in", "abcd")
+        eu.write("out", "A")
+        commit(1)
+        us.link_from(eu, "in|out")
+        copied(1)
+        us[1].stop()
+        eu.write("out", "BC")
+        eu.run("topic", "trim", "out", "--before", 2, "--execute")
+        commit(2)
+        us.start()
+        waits_at(1)
+        us.run("link", "resume", "eu", "--skip-gap")
+        copied(2)
+
+        eu.run("topic", "delete", "out")
+        commit(3)
+        copied(3)
+        eu.create_topic("out", 1)
+        us.wait_for_state("eu", "out", "stopped", "deleted and created again")
+        commit(4)
+        waits_at(3)
+        us.run("link", "alter", "eu", "--topics", "in")
+        copied(4)
+
+
+@guards("link-cut")
 def test_the_first_offset_outlasts_a_failover_for_the_group_that_begins_there(folder):
     with Region(folder, "eu") as eu, Region(
             folder, "us", settings={"log.retention.check.interval.ms": 100}) as us:

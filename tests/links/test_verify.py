@@ -3,6 +3,7 @@
 import concurrent.futures
 import itertools
 import json
+import os
 import shutil
 
 from tests.cluster.cut_wire import Transactions
@@ -39,7 +40,7 @@ def test_verify_names_the_first_difference_of_a_mirror(folder):
         eu.write("prices", ["rice:4"], *KEYED)
         us.wait_for_no_lag("eu", "orders", "prices")
         us.run("link", "pause", "eu")
-        us.run("topic", "trim", "orders", "--before", 2, "--execute")
+        eu.run("topic", "trim", "orders", "--before", 2, "--execute")
         told = verified(us, "eu")
         expect(counts(told["orders"]) == ("equal", 10, 0, 2), told)
         expect(counts(told["prices"]) == ("equal", 2, 0, 0), told)
@@ -58,6 +59,44 @@ def test_verify_names_the_first_difference_of_a_mirror(folder):
         expect("partition 0, offset 10 at the source, offset 10 here" in said, said)
         said = us.run("link", "verify", "eu", "-t", "absent", status=2).stderr
         expect("has no topic absent" in said, said)
+
+
+@guards("links")
+def test_only_its_own_retention_excuses_what_a_copy_lacks(folder):
+    prompt = {"log.retention.check.interval.ms": 100, "log.initial.task.delay.ms": 0}
+    with Region(folder, "eu") as eu, Region(folder, "us", settings=prompt) as us:
+        mirrors = ("trimmed", "expired", "held", "keyless", "full")
+        for topic in mirrors:
+            eu.create_topic(topic, 1, "--config", "segment.bytes=1048576")
+            eu.write(topic, "abc")
+        eu.write("full", [os.urandom(400_000).hex() for _ in range(4)])
+        eu.run("config", "set", "topic", "keyless", "cleanup.policy=compact,delete")
+        for region in (eu, us):
+            region.create_topic("chat", 1)
+        eu.write("chat", "abc")
+        own = "retention.ms,retention.bytes,moldau.retention.holds"
+        us.link_from(eu, "|".join(mirrors), "--own-settings", own)
+        us.run("link", "create", "merge", "--mode", "merge", "--source", eu.bootstrap,
+               "--topics", "chat")
+        us.wait_for_no_lag("eu", *mirrors)
+        us.wait("the merge has all", lambda: len(us.values("chat")) == 3)
+        us.wait_for_no_lag("merge", "chat")
+        expect(counts(verified(us, "eu")["keyless"]) == ("equal", 3, 0, 0), "keyless records count")
+
+        eu.run("topic", "hold", "held", "case-1")
+        for topic in ("trimmed", "keyless", "chat"):
+            us.run("topic", "trim", topic, "--before", "end", "--execute")
+        for topic in ("expired", "held"):
+            us.run("config", "set", "topic", topic, "retention.ms=1")
+        us.run("config", "set", "topic", "trimmed", "retention.bytes=1000")
+        us.run("config", "set", "topic", "full", "retention.bytes=1000")
+        us.wait("retention has run", lambda: not us.values("expired") and not us.values("held")
+                and "a" not in us.values("full"))
+        told = verified(us, "eu", status=1) | verified(us, "merge", status=1)
+        equal = {name for name, topic in told.items() if topic["result"] == "equal"}
+        expect(equal == {"expired", "full"}, told)
+        for topic in ("trimmed", "held", "keyless", "chat"):
+            expect("lacks 3 records" in told[topic]["difference"]["what"], told[topic])
 
 
 @guards("links")
