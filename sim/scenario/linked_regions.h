@@ -29,10 +29,10 @@ inline constexpr std::array<std::string_view, 7> kFailoverMarks = {
 
 // All regions write a log and a compacted table. Each record of the log comes to each region once,
 // in the order of its producer. The tables converge, and a write wins over all that its region had
-// seen, whatever the clocks say.
+// seen, whatever the clocks say. One region is lost, and the others fill its empty topics.
 [[nodiscard]] WorldReport run_merge(const WorldOptions& options);
-inline constexpr std::array<std::string_view, 3> kMergeMarks = {
-    "conflict kept", "segments replaced", "tombstones removed everywhere"};
+inline constexpr std::array<std::string_view, 4> kMergeMarks = {
+    "conflict kept", "region rebuilt", "segments replaced", "tombstones removed everywhere"};
 
 // A topic for two regions, and links, replicas and readers that would take it to the third: no byte
 // of it comes to a disk or a reader there.

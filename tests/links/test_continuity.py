@@ -128,6 +128,10 @@ def test_a_merge_with_a_restored_region_rejoins_and_its_tables_agree(folder):
         us.wait("the tables agree", lambda: us.table("scores") == eu.table("scores") == table)
         eu.write("chat", ["last"])
         us.wait("each record once", lambda: us.values("chat") == [*wanted, "last"])
+        eu.wait("eu has its lost records back",
+                lambda: sorted(eu.values("chat")) == sorted([*wanted, "last"]))
+        wait_until_merged((eu, us), "chat")
+        us.run("link", "verify", "eu", "--topic", "chat")
 
 
 @guards("link-source")
@@ -421,9 +425,9 @@ def test_both_sides_of_a_merge_recover_from_an_unclean_election(folder):
         eu.write("chat", names("new", 40))
         expect(stops(us, "eu", "chat")[0][:3] == (0, "lost", 10), us.link("eu"))
         us.run("link", "rejoin", "eu")
-        both = names("a", 10) + names("us", 5) + names("new", 40)
-        us.wait("us has all", lambda: sorted(us.values("chat")) == sorted(both + names("lost", 20)))
-        eu.wait("eu has the records of us again", lambda: sorted(eu.values("chat")) == sorted(both))
+        both = names("a", 10) + names("us", 5) + names("new", 40) + names("lost", 20)
+        us.wait("us has all", lambda: sorted(us.values("chat")) == sorted(both))
+        eu.wait("eu has all again", lambda: sorted(eu.values("chat")) == sorted(both))
 
 
 @guards("link-source")

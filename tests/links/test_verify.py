@@ -106,10 +106,12 @@ def test_verify_counts_what_merged_tables_still_owe_each_other(folder):
         for region in regions:
             region.create_topic("scores", 2, *TABLE)
             region.create_topic("chat", 1)
-            region.write("scores", [*numbered(region.name, 0, 5), f"both:{region.name}"], *KEYED)
         merge_all(regions, "scores|chat")
         wait_until_merged(regions, "scores", "chat")
-        wait_until_merged(regions, "scores")
+        for region in regions:
+            region.write("scores", [*numbered(region.name, 0, 5), f"both:{region.name}"], *KEYED)
+        for _ in range(2):
+            wait_until_merged(regions, "scores")
         told = verified(us, "eu")
         expect(counts(told["scores"]) == ("equal", 11, 0, 0), told)
         expect(counts(told["chat"]) == ("equal", 0, 0, 0), told)
