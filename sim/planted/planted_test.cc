@@ -188,6 +188,7 @@ INSTANTIATE_TEST_SUITE_P(
                       Plant{PlantedBug::kAcceptNotStored, "queue", "delivered again"},
                       Plant{PlantedBug::kAbortedAcquired, "queue", "is aborted"},
                       Plant{PlantedBug::kOrderNotFenced, "queue", "out of order", {}, 41},
+                      Plant{PlantedBug::kLocksNotInherited, "queue", "overtaken"},
                       Plant{PlantedBug::kUnknownKeyPassed, "queue", "out of order"},
                       Plant{PlantedBug::kBackoffForgotten, "queue", "in its back-off", {}, 15}));
 

@@ -36,6 +36,8 @@ TEST(ShareSettings, RecordsWaitOnlyInAGroupThatSaysSo) {
   const ShareGroupSettings plain = resolve_share_group({}, {{"moldau.share.delay.ms", "-1"}});
   EXPECT_EQ(plain.backoff.count(), 0);
   EXPECT_EQ(plain.backoff_max, std::chrono::minutes(5));
+  EXPECT_EQ(resolve_share_group({}, {{"moldau.share.backoff.ms", "1800000"}}).backoff_max,
+            std::chrono::minutes(30));
   EXPECT_FALSE(plain.orders_by_key || plain.delay);
 
   const ShareGroupSettings own = resolve_share_group({}, {{"moldau.share.backoff.ms", "2000"},

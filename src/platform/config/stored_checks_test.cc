@@ -164,6 +164,8 @@ TEST(StoredChecks, GroupsStayWithinTheBrokersBounds) {
             "streams.assignor.name 'magic' is not a registered task assignor. Registered assignors "
             "are: [sticky].");
   EXPECT_NE(group({{"errors.deadletterqueue.topic.name", "__x"}}), "ok");
+  EXPECT_NE(group({{"moldau.share.backoff.ms", "9"}, {"moldau.share.backoff.max.ms", "8"}}), "ok");
+  EXPECT_EQ(group({{"moldau.share.backoff.ms", "9"}, {"moldau.share.backoff.max.ms", "9"}}), "ok");
 }
 
 std::string metrics(const Values& values) {

@@ -296,7 +296,12 @@ ProduceOutcome check_topic(const ApiContext& shard, const RequestContext& contex
   ProduceOutcome outcome;
   outcome.error = found.error;
   if (!found.has_name()) return outcome;
-  if (!shard.authorizer().authorize(context, Operation::kWrite, ResourceType::kTopic, found.name)) {
+  // Brokers write that topic unasked, so nobody has had a reason to give them an ACL for it.
+  const bool by_broker = found.name == config::kDefaultLetterTopic &&
+                         shard.authorizer().allows(context, Operation::kClusterAction,
+                                                   ResourceType::kCluster, kClusterResource);
+  if (!by_broker &&
+      !shard.authorizer().authorize(context, Operation::kWrite, ResourceType::kTopic, found.name)) {
     outcome.error = wire::ErrorCode::kTopicAuthorizationFailed;
   } else if (passes_others(context) && found.topic != nullptr) {
     const ImagePtr image = shard.image();

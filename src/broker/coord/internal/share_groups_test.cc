@@ -156,13 +156,34 @@ TEST_F(ShareGroups, ARecreatedTopicIsANewOne) {
   change_image(removal);
   add_topic("t", 2, 1);
   const ShareWork work = share_beat("a").work;
-  EXPECT_EQ(work.to_initialize, std::vector{start_of(0, -1, 2)});
+  EXPECT_EQ(work.to_initialize, std::vector{start_of(0, 0, 2)});
   EXPECT_EQ(owned("a"), Numbers{});
   finish(work);
   share_beat("a");
   EXPECT_EQ(owned("a", 2), Numbers{0});
   advance(std::chrono::minutes(11));
   EXPECT_EQ(partitions_with_state(), 1U);
+}
+
+TEST_F(ShareGroups, ATopicThatIsNewerThanItsSubscriptionBeginsAtZeroUnderAnyCoordinator) {
+  auto request = beat_of("a");
+  request.subscribed_topic_names = {{TopicName("new")}};
+  EXPECT_TRUE(tell(request).work.empty());
+  fail_over();
+  add_topic("new", 2, 1);
+  EXPECT_EQ(share_beat("a").work.to_initialize, std::vector{start_of(0, 0, 2)});
+  fail_over();
+  EXPECT_EQ(share_beat("a").work.to_initialize, std::vector{start_of(0, 0, 2)});
+}
+
+TEST_F(ShareGroups, AnOlderTopicIsNotNewForWaitingBehindOtherWork) {
+  add_topic("old", 2, 1);
+  const ShareWork first = share_beat("a").work;
+  auto request = beat_of("b");
+  request.subscribed_topic_names = {{TopicName("old")}};
+  EXPECT_TRUE(tell(request).work.empty());
+  finish(first);
+  EXPECT_EQ(share_beat("b").work.to_initialize, std::vector{start_of(0, -1, 2)});
 }
 
 TEST_F(ShareGroups, AnEmptyOneMakesWayOnlyWithoutState) {

@@ -9,6 +9,7 @@
 #include "config/protection.h"
 #include "config/providers.h"
 #include "config/rack_settings.h"
+#include "config/share_settings.h"
 #include "config/stored_checks.h"
 #include "config/table.h"
 #include "config/tier_settings.h"
@@ -136,6 +137,28 @@ std::expected<void, std::string> check_jaas_values(const config::Values& values)
   return {};
 }
 
+// Only a new name is judged, so that a stored one blocks no other change of its group.
+ApiError check_letter_topic(const View& view, const ConfigValues& next,
+                            const ConfigValues& before) {
+  const std::string key(config::kDeadLetterTopicKey);
+  if (config::text_at(next, key) == config::text_at(before, key)) return {};
+  const config::ShareGroupSettings group = config::resolve_share_group(view.layers(), next);
+  const std::string& name = group.dead_letter_topic;
+  if (name.empty()) return {};
+  if (!name.starts_with(group.dead_letter_prefix)) {
+    return invalid(key + " must begin with " + group.dead_letter_prefix +
+                   ". Choose another name, or set errors.deadletterqueue.topic.name.prefix for all "
+                   "brokers.");
+  }
+  if (const auto why = topic_name_problem(name)) return invalid(key + ": " + *why);
+  if (view.image().feature_level(metadata::kShareFeature) == metadata::kShareDeadLettersLevel - 1) {
+    return invalid(key +
+                   " would have no effect at share.version=1. First run: moldau cluster features "
+                   "upgrade share.version=2");
+  }
+  return {};
+}
+
 ApiError check_values(const View& view, const Context& context, const ConfigResource& resource,
                       const Changed& changed, const ConfigValues& next,
                       const ConfigValues& before) {
@@ -154,7 +177,9 @@ ApiError check_values(const View& view, const Context& context, const ConfigReso
       return check_topic_configs(view.layers(), next, before);
     case ResourceType::kGroup: {
       const auto valid = config::check_group(view.layers(), next);
-      return valid ? check_own_keys(view, resource.type, next) : invalid(valid.error());
+      if (!valid) return invalid(valid.error());
+      if (auto error = check_letter_topic(view, next, before); error.failed()) return error;
+      return check_own_keys(view, resource.type, next);
     }
     case ResourceType::kClientMetrics: {
       const auto valid = config::check_client_metrics(next);
