@@ -140,16 +140,18 @@ INSTANTIATE_TEST_SUITE_P(
         Plant{PlantedBug::kUnsentDeliveryCounts, "swarm", "counted unseen in an outage", "queue",
               10}));
 
-INSTANTIATE_TEST_SUITE_P(OfLinks, PlantedBugs,
-                         ::testing::Values(Plant{PlantedBug::kMirrorSkipsBatch, "mirror"},
-                                           Plant{PlantedBug::kFenceIgnored, "mirror"},
-                                           Plant{PlantedBug::kTailKept, "mirror"},
-                                           Plant{PlantedBug::kImportedTwice, "merge"},
-                                           Plant{PlantedBug::kLastArrivalWins, "merge"},
-                                           Plant{PlantedBug::kVersionByClockAlone, "merge"},
-                                           Plant{PlantedBug::kTombstonesNotHeld, "merge"},
-                                           Plant{PlantedBug::kReplicasAnywhere, "residency"},
-                                           Plant{PlantedBug::kLinksFromAnywhere, "residency"}));
+INSTANTIATE_TEST_SUITE_P(
+    OfLinks, PlantedBugs,
+    ::testing::Values(Plant{PlantedBug::kMirrorSkipsBatch, "mirror"},
+                      Plant{PlantedBug::kFenceIgnored, "mirror"},
+                      Plant{PlantedBug::kTailKept, "mirror"},
+                      Plant{PlantedBug::kImportedTwice, "merge", "has arrived twice"},
+                      Plant{PlantedBug::kNothingPassedOn, "merge", "lacks an acknowledged record"},
+                      Plant{PlantedBug::kLastArrivalWins, "merge"},
+                      Plant{PlantedBug::kVersionByClockAlone, "merge"},
+                      Plant{PlantedBug::kTombstonesNotHeld, "merge"},
+                      Plant{PlantedBug::kReplicasAnywhere, "residency"},
+                      Plant{PlantedBug::kLinksFromAnywhere, "residency"}));
 
 INSTANTIATE_TEST_SUITE_P(
     OfAnOperator, PlantedBugs,
