@@ -1,12 +1,12 @@
 """Copies of the disks leave the store alone, and a cluster that goes back begins an era."""
 
+import contextlib
 import shutil
 import time
 
-from tests.lib.harness import expect, guards
+from tests.lib.harness import WAIT_SECONDS_MAX, expect, guards
 from tests.tier import cold
 from tests.tier.sites import Site, found, moved_away
-from tests.tier.test_restore import open_transaction
 
 COLD = ("internal.segment.bytes=1000", "local.retention.ms=1", "file.delete.delay.ms=0")
 HISTORY = [f"order{number}".ljust(400, ".") for number in range(2)]
@@ -43,6 +43,26 @@ def go_back(site, other):
 def wait_until_read_only(site):
     site.wait("the status says so", lambda: "--take-over" in "".join(
         found(site.tier("status", status=None), "store")))
+
+
+def refused_take_over(site):
+    """Returns what the site lacks, as lines."""
+    result = site.tier("sync", "--take-over", "--timeout", WAIT_SECONDS_MAX, status=1)
+    expect(f"moldau tier restore --from {site.id}" in "".join(found(result, "store")), result)
+    return "\n".join(f"{each['subject']}: {each['text']}" for each in result["findings"]
+                     if each["kind"] == "behind")
+
+
+@contextlib.contextmanager
+def without_later_steps(site):
+    """As if the stopped site had died before the step that follows the uploads of this block."""
+    folders = [site.store / site.id / name for name in ("eras", "backups")]
+    for path in folders:
+        shutil.copytree(path, site.folder / path.name)
+    yield
+    for path in folders:
+        shutil.rmtree(path)
+        (site.folder / path.name).rename(path)
 
 
 def contents(site):
@@ -93,25 +113,24 @@ def test_a_copy_beside_its_original_writes_only_after_a_take_over(folder):
             node.kill()
         copy_disks(main, copy)
         main.start()
-        main.write("orders", ["later"])
         main.tier("sync")
         # A write that the original has begun would recreate a store that was only renamed.
         with cold.unmounted(main.store):
             copy.start()
-            copy.run("topic", "delete", "spare")
+            copy.run("config", "set", "topic", "spare", "retention.ms=1")
         wait_until_read_only(copy)
-        copy.wait("it goes on from the store", lambda: copy.read("orders") == [*HISTORY, "later"])
         copy.write("orders", ["own"])
         main.tier("sync")
         main.tier("check", "--read-all")
         expect(main.read("spare") == HISTORY, "the original has lost records")
 
+        copy.run("config", "unset", "topic", "spare", "retention.ms")
         copy.take_over()
         main.run("topic", "delete", "orders")
         wait_until_read_only(main)
         time.sleep(2)
         copy.tier("check", "orders", "--read-all")
-        expect(copy.read("orders") == [*HISTORY, "later", "own"], copy.read("orders"))
+        expect(copy.read("orders") == [*HISTORY, "own"], copy.read("orders"))
 
 
 @guards("one-owner")
@@ -153,39 +172,6 @@ def test_crashes_a_moved_broker_and_an_older_store_need_no_operator(folder):
         expect(not site.objects("0002-*"), "the cluster has begun a second life")
 
 
-@guards("one-owner", "tier")
-def test_transactions_go_on_after_going_back(folder):
-    def pay(*values):
-        site.write("payments", values, "--transactional-id", "payer", "--commit-every", 1)
-
-    def committed():
-        return site.read("payments", "--isolation", "read_committed")
-
-    with Site(folder, "main") as site, twin(folder, site) as older:
-        site.tiered("payments")
-        paid = [f"paid{number}" for number in range(20)]
-        pay(paid[0])
-        site.tier("sync")
-        snapshot(site, older)
-        pay(*paid[1:])
-        site.tier("sync")
-        # The store then ends inside the first of them.
-        with open_transaction(site, "payments", "cut") as cut, \
-                open_transaction(site, "payments", "lost") as lost:
-            cut.communicate()
-            site.wait("the store has its record", lambda: site.tier(
-                "sync", "--timeout", 1, status=1)["partitions"][0]["copied"] == 41)
-            lost.kill()
-        go_back(site, older)
-        pay("new")
-        site.wait("the new payment is read", lambda: committed() == [*paid, "new"])
-        site.take_over()
-        site[1].kill()
-        site.start()
-        pay("last")
-        site.wait("the last payment is read", lambda: committed() == [*paid, "new", "last"])
-
-
 @guards("one-owner", "restore")
 def test_an_era_and_a_restore_keep_later_topics_and_skip_schema_ids(folder):
     def add_schema(cluster, kind):
@@ -207,9 +193,9 @@ def test_an_era_and_a_restore_keep_later_topics_and_skip_schema_ids(folder):
         go_back(site, older)
         wait_until_read_only(site)
         expect(add_schema(site, "string") > lost, "the era gives an id again")
-        site.take_over()
+        expect("topic invoices" in refused_take_over(site), "the later topic is not named")
     with Site(folder, "new", 1, registry) as new:
-        new.restore(site, "--life", 1, "--topic", "invoices", "--topic", "_schemas")
+        new.restore(site, "--topic", "invoices", "--topic", "_schemas")
         expect(new.read("invoices") == HISTORY, "the later topic")
         expect(add_schema(new, "float") > lost, "the restore gives an id again")
 

@@ -46,6 +46,33 @@ def test_orphans_come_back_after_their_manifest_went_back(folder):
         site.tier("check")
 
 
+@guards("tier", "set-aside")
+def test_a_manifest_from_before_the_tier_was_turned_on_again_can_be_given_up(folder):
+    with Site(folder, "site") as site:
+        site.tiered("t", 1, "remote.log.delete.on.disable=true")
+        store_each(site, "a")
+        partition = site.objects("manifest")[0].parent
+        site[1].stop()
+        older = shutil.copytree(partition, folder / "older")
+        site.start()
+        site.run("config", "set", "topic", "t", "remote.storage.enable=false")
+        site.run("config", "set", "topic", "t", "remote.storage.enable=true", *COLD)
+        site.tier("sync")
+        site.wait_until_cold("t")
+        site[1].stop()
+        shutil.rmtree(partition)
+        older.rename(partition)
+        site.start()
+        site.write("t", ["b"])
+        advice = "moldau tier give-up t --partition 0 --offset 0"
+        expect(advice in "".join(found(site.tier("check", status=1), "missing", "t-0")), advice)
+        site.tier(*advice.split()[2:], "--execute")
+        site.tier("sync")
+        site.tier("check", "--read-all")
+        expect(site.read("t") == ["b"], site.read("t"))
+        expect(rescued(site, site) == [["a"]], "the record that the earlier tier has")
+
+
 @guards("restore")
 def test_first_uploads_come_back_to_disks_from_before_the_tier(folder):
     with Site(folder, "site") as site, twin(folder, site) as older:

@@ -6,7 +6,7 @@ from tests.lib.harness import expect, guards
 from tests.tier.released.make_site import SETTINGS
 from tests.tier.sites import Site, found
 from tests.tier.test_eras import (
-    HISTORY, copy_disks, fill, go_back, stop, twin, wait_until_read_only,
+    HISTORY, copy_disks, fill, go_back, refused_take_over, stop, twin, wait_until_read_only,
 )
 from tests.tier.test_released import unpack
 
@@ -40,16 +40,15 @@ def test_an_original_loses_nothing_to_a_copy_at_its_own_place(folder):
         owed = site.tier("check", status=1)
         go_back(site, original)
         wait_until_read_only(site)
-        site.take_over()
+        expect("table-0" in refused_take_over(site), "the copy's record is not named")
         for topic in topics:
             expect(site.read(topic) == HISTORY, f"the original has lost records of {topic}")
         expect(all(found(owed, "owed", topic) for topic in ("deleted", "trimmed", "off")), owed)
-        dropped = site[1].data.glob("table-0.*.dropped")
-        expect(any(b"precious" in path.read_bytes() for path in dropped),
-               "the value that the copy has replaced")
-        site.tier("restore", "--from", f"{site.id}.rescued")
-        [rescued] = [topic for topic in site.topics() if topic.startswith("emptied.rescued")]
-        expect(site.read(rescued) == HISTORY, "the records that were set aside")
+        expect(site.read("table") == ["precious"], "the value that the copy has replaced")
+    with Site(folder, "new") as new:
+        new.tier("restore", "--from", f"{site.id}.rescued")
+        [rescued] = [topic for topic in new.topics() if topic.startswith("emptied.rescued")]
+        expect(new.read(rescued) == HISTORY, "the records that were set aside")
 
 
 @guards("one-owner")
@@ -88,8 +87,8 @@ def test_a_hold_keeps_the_earlier_backups_and_is_named_afterwards(folder):
             site.tier("sync")
         go_back(site, original)
         wait_until_read_only(site)
-        for told in (site.tier("status", status=1), new.restore(site)):
-            expect("on hold" in "".join(found(told, "note")), told)
+        told = new.restore(site)
+        expect("on hold" in "".join(found(told, "note")), told)
         backups = set(site.objects("backups/0*"))
         expect(earlier <= backups and len(backups) <= 25, backups)
         for path in backups - earlier:

@@ -5,6 +5,7 @@ import time
 
 from tests.lib.harness import expect, guards
 from tests.tier.sites import Site, found, moved_away
+from tests.tier.test_eras import without_later_steps
 
 NODES = ["controller", "broker", "broker"]
 QUICK = {"moldau.tier.sync.ms": 800}
@@ -26,7 +27,7 @@ def spoil(path, position):
 
 
 def go_on_and_back(site, folder):
-    """The disks have "first" in the end, and the store also the later records, which it returns."""
+    """The disks have "first" in the end, and pass for the original. Returns the later records."""
     site.create_topic("t", 1, "-r", 2, "-c", "remote.storage.enable=true",
                       "-c", "min.insync.replicas=2")
     site.write("t", ["first"])
@@ -34,16 +35,17 @@ def go_on_and_back(site, folder):
     for node in reversed(list(site)):
         node.stop()
         shutil.copytree(node.data, folder / f"old-{node.id}")
-    site.start()
     later = [f"later{run}" for run in range(6)]
-    for value in later:
-        site.wait_for_full_isr("t")
-        site.leader("t").stop()
+    with without_later_steps(site):
         site.start()
-        site.wait_for_full_isr("t")
-        site.write("t", [value])
-    site.tier("sync")
-    site.lose()
+        for value in later:
+            site.wait_for_full_isr("t")
+            site.leader("t").stop()
+            site.start()
+            site.wait_for_full_isr("t")
+            site.write("t", [value])
+        site.tier("sync")
+        site.lose()
     for node in site:
         shutil.copytree(folder / f"old-{node.id}", node.data)
     return later

@@ -1,9 +1,7 @@
-"""Protected records stay in the store, in a restored cluster, and after a start on older disks."""
+"""Protected records stay in the store, and in a restored cluster."""
 
 from tests.lib.harness import expect
 from tests.tier.sites import Site, found
-from tests.tier.test_eras import go_back, snapshot, twin, wait_until_read_only
-from tests.tier.test_older_rules import steps
 from tests.tier.test_removal import let_two_days_pass
 
 HOLDS, MINIMUM, LOCK = (f"moldau.retention.{key}" for key in ("holds", "min.ms", "lock"))
@@ -51,21 +49,3 @@ def test_another_cluster_removes_no_protected_topic_of_a_stopped_one(folder):
         expect("has protected it" in found(done, "note", "topic held")[0], done)
         spare.restore(site, "--topic", "held", "--topic", "young")
         expect(spare.read("held") == spare.read("young") == VALUES, "the restored records")
-
-
-def test_older_disks_take_over_only_with_the_later_protection(folder):
-    with Site(folder, "main") as site, twin(folder, site) as older:
-        site.tiered("bets", 1, f"{HOLDS}=case-1")
-        site.write("bets", VALUES)
-        site.tier("sync")
-        snapshot(site, older)
-        site.run("config", "set", "topic", "bets", f"{HOLDS}=case-1,case-2", f"{MINIMUM}=30d")
-        site.tier("sync")
-        go_back(site, older)
-        wait_until_read_only(site)
-        needed = f"{HOLDS}=case-1,case-2", f"{MINIMUM}=2592000000"
-        told = steps(site, "sync", "--take-over")
-        expect(f"config set topic bets {' '.join(needed)}" in told, told)
-        site.run("config", "set", "topic", "bets", *needed)
-        site.take_over()
-        expect(site.read("bets") == VALUES, "the records")

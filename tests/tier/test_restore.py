@@ -483,3 +483,23 @@ def test_a_failing_store_shows_everywhere(folder):
         proxy.heal()
         site.wait("the brokers catch up by themselves",
                   lambda: site.tier("status", status=None)["safe"])
+
+
+@guards("restore", "access")
+def test_a_restore_asks_the_controllers_for_their_authorizer(folder):
+    with Site(folder, "old", 1, ACLS) as old:
+        old.tiered("orders")
+        old.run("acl", "allow", "ann", "read", "topic:orders")
+        old.tier("sync")
+    with Site(folder, "new", ["controller", "broker"], start=False) as new:
+        new[2].settings.update(ACLS)
+        new.format()
+        new.start()
+        result = new.restore(old, status=1)
+        expect("controller 1 has no authorizer" in str(result), result)
+        expect("orders" not in new.topics(), "the topic is back")
+        new[2].stop()
+        new[1].stop()
+        new[1].settings.update(ACLS)
+        new.start()
+        expect(not found(new.restore(old), "note", "controller"), "the controller was not asked")

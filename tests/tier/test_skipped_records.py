@@ -12,7 +12,6 @@ from tests.cluster.test_transactions import JAVA, Application, read
 from tests.lib.harness import MOLDAU, expect, guards
 from tests.manual.pages import section
 from tests.tier.sites import Site, found
-from tests.tier.test_eras import go_back, snapshot, twin, wait_until_read_only
 
 BETWEEN = "job-by-key-repartition"
 
@@ -68,17 +67,6 @@ def test_a_restore_names_the_groups_that_skip_records(folder):
     remedy = subprocess.run([MOLDAU, "help", "restore#a-group-skips-records"], text=True,
                             capture_output=True, check=True).stdout
     expect("application-reset" in remedy, remedy)
-
-
-@guards("restore", "one-owner")
-def test_a_take_over_from_older_disks_names_the_groups_that_skip_records(folder):
-    with Site(folder, "main") as site, twin(folder, site) as older:
-        begin_a_job(site)
-        snapshot(site, older)
-        purge_and_die(site)
-        go_back(site, older)
-        wait_until_read_only(site)
-        expect_named(site.take_over())
 
 
 @guards("restore")

@@ -4,7 +4,9 @@ import shutil
 
 from tests.lib.harness import expect, guards
 from tests.tier.sites import Site
-from tests.tier.test_eras import COLD, HISTORY, go_back, snapshot, twin, wait_until_read_only
+from tests.tier.test_eras import (
+    COLD, HISTORY, go_back, refused_take_over, snapshot, twin, wait_until_read_only,
+)
 
 
 @guards("one-owner")
@@ -18,8 +20,9 @@ def test_disks_from_just_before_a_deletion_are_a_copy(folder):
         site.wait("its objects are gone", lambda: not site.objects("*.log"))
         go_back(site, older)
         wait_until_read_only(site)
+        expect("has deleted it" in refused_take_over(site), "the deletion is not named")
+        site.run("topic", "delete", "orders")
         site.take_over()
-        expect(site.objects("*.log"), "the topic has no backup")
 
 
 @guards("deletion")
@@ -34,7 +37,7 @@ def test_older_disks_get_no_record_of_a_topic_whose_deletion_was_synced(folder):
         site.run("topic", "delete", "orders")
         site.tier("sync")
         go_back(site, older)
-        site.take_over()
+        refused_take_over(site)
         expect(site.read("orders") == ["old"], "a deleted record is back")
 
 

@@ -1,7 +1,10 @@
 """A tiered cluster goes to this build and back, and a release restores what this build stored."""
 
+import shutil
+
 from tests.lib.harness import MOLDAU, expect, guards
 from tests.tier.sites import Site, found
+from tests.tier.test_eras import HISTORY, fill, go_back, snapshot, twin, wait_until_read_only
 from tests.upgrade.releases import RELEASED, restart_as, start_released, wait_for_level
 
 
@@ -40,3 +43,37 @@ def test_nodes_of_two_releases_share_a_store_from_level_5_on(folder):
         for topic in ("orders", "plans"):
             expect(sorted(new.read(topic)) == written, f"the restored {topic}")
         expect(new.read("orders", "--group", "g") == [], "the group's offsets")
+
+
+@guards("upgrade", "one-owner")
+def test_older_disks_that_have_taken_over_with_the_release_go_on(folder):
+    """0.21.0 has let them continue from the store, and then take it over."""
+    with Site(folder, "site", start=False) as site, twin(folder, site) as older:
+        start_released(site)
+        fill(site, "orders")
+        site.tiered("plans", 1, "cleanup.policy=compact")
+        site.write("plans", ["ann:free"], "-K", ":", "--transactional-id", "clerk")
+        site.tier("sync")
+        snapshot(site, older)
+        fill(site, "later")
+        site.write("orders", ["newer"])
+        site.write("plans", ["bob:gold"], "-K", ":", "--transactional-id", "clerk")
+        site.tier("sync")
+        go_back(site, older)
+        wait_until_read_only(site)
+        site.take_over()
+        site.binary = MOLDAU
+        restart_as(site, site[1], MOLDAU)
+        site.write("orders", ["last"])
+        site.write("plans", ["eve:free"], "-K", ":", "--transactional-id", "clerk")
+        site.take_over()
+        site.tier("check", "--read-all")
+        site[1].stop()
+        shutil.rmtree(site[1].data / "orders-0")
+        site.start()
+        site.run("cluster", "elect", "--execute", status=None)
+        expect(site.read("orders") == [*HISTORY, "newer", "last"], "the log begins from the store")
+    with Site(folder, "new") as new:
+        new.restore(site, "--life", 2)
+        expect(new.read("orders") == [*HISTORY, "newer", "last"], new.read("orders"))
+        expect(new.read("plans") == ["free", "gold", "free"], new.read("plans"))
