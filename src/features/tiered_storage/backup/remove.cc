@@ -23,6 +23,16 @@ constexpr base::Milliseconds64 kQuietBeforeRemoval = std::chrono::hours(24);
 // A restore that has created no topic by then was abandoned.
 constexpr base::Milliseconds64 kRestoreLastsMax = std::chrono::days(7);
 
+// A manifest gets a new hold before a backup does. One that no leader has written has the settings
+// of another topic.
+base::Milliseconds64 protected_age_of(const tier::Manifest& manifest) {
+  const bool has_records =
+      manifest.state == tier::State::kLive || manifest.state == tier::State::kTakenOver;
+  if (!has_records || manifest.leader_epoch == base::kNoLeaderEpoch) return base::Milliseconds64(0);
+  return config::protection_of({manifest.settings.begin(), manifest.settings.end()})
+      .protected_age();
+}
+
 class Removal {
  public:
   explicit Removal(Job* job)
@@ -38,8 +48,8 @@ class Removal {
   struct Folder {
     std::string prefix;
     std::string subject = "metadata";
-    std::string user = {};  // the cluster for which it stays
-    bool is_protected = false;
+    std::string user = {};             // the cluster for which it stays
+    std::string_view protection = {};  // a clause that says why else it stays
     std::size_t objects = 0;
     std::uint64_t bytes = 0;
     bool has_records = false;
@@ -70,6 +80,7 @@ class Removal {
   std::string own_backups_;                       // how their keys begin
   std::map<std::string, std::string> restorers_;  // by the folder of a topic
   std::map<base::TopicId, base::Milliseconds64> protected_ages_;
+  bool knows_topics_ = false;  // the last backup of each generation could be read
   std::vector<Folder> folders_;
   bool is_whole_ = true;  // no topic of another cluster stays
   bool refused_ = false;
@@ -135,8 +146,10 @@ rt::Task<Outcome<void>> Removal::find_restores(std::string cluster_id) {
 rt::Task<Outcome<void>> Removal::find_protection() {
   BackupFolder backups = job_->backup_folder(owner_);
   CO_TRY(co_await backups.list());
+  knows_topics_ = !backups.lives().empty();
   for (const auto& [life, numbers] : backups.lives()) {
     const NewestBackup newest = CO_TRY(co_await backups.newest(life));
+    knows_topics_ = knows_topics_ && newest.backup && newest.damaged.empty();
     if (!newest.backup) continue;
     for (const wire::TierBackup::Topic& topic : newest.backup->topics) {
       protected_ages_[topic.topic_id] =
@@ -153,12 +166,20 @@ rt::Task<Outcome<void>> Removal::add_topic(base::TopicId id, bool is_heir) {
   const base::TopicName id_text(id.to_string());
   base::TopicName name = id_text;
   bool is_live = false;
+  bool has_manifest = false;
+  bool has_damage = false;
+  const auto listed = protected_ages_.find(id);
+  base::Milliseconds64 age =
+      listed == protected_ages_.end() ? base::Milliseconds64(0) : listed->second;
   const objects::Page partitions = CO_TRY(co_await job_->list(folder.prefix));
   for (const std::string& prefix : partitions.folders) {
     const auto stored = co_await job_->archive(prefix).load();
     if (!stored && !stored.error().is_damage) co_return std::unexpected(stored.error().message);
+    has_damage = has_damage || !stored;
     if (!stored || !stored->version) continue;
+    has_manifest = true;
     const tier::Manifest& manifest = stored->manifest;
+    age = std::max(age, protected_age_of(manifest));
     if (!manifest.topic.empty()) name = manifest.topic;
     is_live = is_live || manifest.state == tier::State::kLive;
     if (manifest.state != tier::State::kTakenOver || !folder.user.empty()) continue;
@@ -172,8 +193,13 @@ rt::Task<Outcome<void>> Removal::add_topic(base::TopicId id, bool is_heir) {
     co_return Outcome<void>();
   // Without records it is still needed as a link in a chain of take-overs.
   if (!folder.has_records && !is_heir) folder.user.clear();
-  const base::Milliseconds64 age = protected_ages_[id];
-  folder.is_protected = folder.has_records && age.count() > 0 && is_younger(folder.newest, age);
+  const bool is_known =
+      has_manifest || (knows_topics_ && (listed != protected_ages_.end() || !has_damage));
+  if (folder.has_records && age.count() > 0 && is_younger(folder.newest, age)) {
+    folder.protection = "its cluster has protected it with a hold or a minimum";
+  } else if (folder.has_records && !is_known) {
+    folder.protection = "neither a manifest nor the last backup tells whether it is protected";
+  }
   folder.subject = "topic " + name.value();
   folders_.push_back(std::move(folder));
   co_return Outcome<void>();
@@ -224,7 +250,7 @@ rt::Task<Outcome<void>> Removal::plan() {
   // An heir with the same id goes with the folder, unless something keeps that.
   is_whole_ =
       job_->request().topics.empty() && std::ranges::all_of(folders_, [this](const Folder& one) {
-        return !one.is_protected && (one.user.empty() || (one.user == from_ && !is_own()));
+        return one.protection.empty() && (one.user.empty() || (one.user == from_ && !is_own()));
       });
   if (is_whole_) folders_.insert(folders_.end(), metadata.begin(), metadata.end());
   co_return Outcome<void>();
@@ -245,13 +271,14 @@ rt::Task<Outcome<void>> Removal::run() {
   own_backups_ = backup_folder.keys_of(CO_TRY(co_await own_backup(node, &backup_folder)).life);
   CO_TRY(co_await plan());
   std::erase_if(folders_, [this](const Folder& one) {
-    if (is_whole_ || (one.user.empty() && !one.is_protected)) return one.objects == 0;
-    job_->remark(word::kNote, one.subject,
-                 one.prefix + " stays, and the metadata with it: " +
-                     (one.user.empty()
-                          ? "its cluster has protected it with a hold or a minimum. If the records "
-                            "may go, delete that folder with the store's own tools"
-                          : "cluster " + one.user + " has taken it over, or is restoring it"));
+    if (is_whole_ || (one.user.empty() && one.protection.empty())) return one.objects == 0;
+    job_->alarm(
+        word::kNote, one.subject,
+        one.prefix + " stays, and the metadata with it: " +
+            (one.user.empty()
+                 ? std::string(one.protection) +
+                       ". If the records may go, delete that folder with the store's own tools"
+                 : "cluster " + one.user + " has taken it over, or is restoring it"));
     return true;
   });
   for (const Folder& folder : folders_) refuse_if_young(folder);
