@@ -33,6 +33,7 @@ struct TierOptions {
   bool take_over = false;
   bool force = false;
   bool latest = false;
+  bool accept_loss = false;
   bool execute = false;
   std::int32_t partition = 0;
   std::int64_t offset = 0;
@@ -49,6 +50,11 @@ std::string tier_age(base::Milliseconds64 age) {
 std::int64_t tier_count(const TierResult& result, std::string_view name) {
   const auto at = std::ranges::find(result.counts, name, &TierResult::Count::name);
   return at == result.counts.end() ? 0 : at->value;
+}
+
+// A restore that refuses before its first change has counted only the losses.
+bool is_refused(const TierResult& result) {
+  return result.counts.size() == 1 && tier_count(result, "losses") > 0;
 }
 
 boost::json::object tier_document(const TierResult& result) {
@@ -176,6 +182,7 @@ void print_tier_restore(const TierResult& result, const TierOptions& options) {
               << iso_time(backup.time) << ".\n";
     print_tier_cut(backup);
   }
+  if (is_refused(result)) return;
   Table table({"TOPIC", ">PARTITION", ">EARLIEST", ">END", ">BYTES"});
   for (const auto& one : result.partitions) {
     table.add({one.topic.value(), std::to_string(one.partition_index.value()),
@@ -192,6 +199,8 @@ void print_tier_restore(const TierResult& result, const TierOptions& options) {
     std::cout << fmt::format(", {}, {}, {}, {} and {}", count("settings", "setting"),
                              count("users", "user"), count("acls", "ACL"), count("quotas", "quota"),
                              count("links", "link"));
+  } else if (tier_count(result, "acls") > 0) {
+    std::cout << ", and " << count("acls", "ACL");
   }
   std::cout << ".\n";
 }
@@ -210,9 +219,9 @@ std::string_view tier_verdict(const TierResult& result, const TierOptions& optio
   const bool safe = client::is_safe(result);
   switch (options.command) {
     case TierCommand::kRemove:
-      if (!safe || tier_count(result, "objects") == 0) return "Nothing was removed.";
-      return options.execute ? "The objects are removed."
-                             : "Nothing was removed. Add --execute to do it.";
+      if (tier_count(result, "objects") == 0) return "Nothing was removed.";
+      if (!options.execute) return "Nothing was removed. Add --execute to do it.";
+      return safe ? "The objects are removed." : "Some topics stay. The other objects are removed.";
     case TierCommand::kGiveUp:
       if (!safe) return "The command has failed.";
       return options.execute ? "Done." : "Nothing was given up. Add --execute to do it.";
@@ -224,6 +233,13 @@ std::string_view tier_verdict(const TierResult& result, const TierOptions& optio
       return safe ? "The store has all that tiered topics had committed when the sync began."
                   : "The sync is not complete.";
     default:
+      if (is_refused(result)) {
+        return "Nothing was restored. Remove the causes, or add --accept-loss to restore with "
+               "these losses.";
+      }
+      if (!options.accept_loss && tier_count(result, "losses") > 0) {
+        return "The restore has these losses. Run it again with --accept-loss to accept them.";
+      }
       return safe ? "" : "The restore is not complete. Remove the causes, and run it again.";
   }
 }
@@ -276,6 +292,7 @@ rt::Task<int> run_tier(client::Cluster* cluster, const TierOptions* options,
   request.take_over = options->take_over;
   request.force = options->force;
   request.latest = options->latest;
+  request.accept_loss = options->accept_loss;
   request.execute = options->execute;
   request.partition = base::PartitionIndex(options->partition);
   request.offset = base::Offset(options->offset);
@@ -331,17 +348,22 @@ void add_tier_restore(CLI::App& tier, Action& action) {
       ->add_flag("--latest", options->latest,
                  "End at no cut: keep every record, although transactions can be torn")
       ->needs(from);
+  command
+      ->add_flag("--accept-loss", options->accept_loss,
+                 "Restore although there are the losses that a refusal has named")
+      ->needs(from);
   command->add_option("--life", options->life, "Which one, if several clusters have had that id")
       ->check(CLI::Range(1, INT32_MAX))
       ->default_str("")
       ->needs(from);
   command
       ->add_option("--topic", options->topics,
-                   "Only this topic and its groups' offsets; may be repeated")
+                   "Only this topic, its ACLs and its groups' offsets; may be repeated")
       ->type_name("NAME");
   command->footer(
       "It changes nothing that this cluster already has, and can be run again after a failure.\n"
-      "Exits with 1 when something that the store has was not restored.\n\n"
+      "Exits with 1 when something that the store has was not restored. It refuses when a group\n"
+      "would skip records or lose its state, transactions would tear, or uploads had stopped.\n\n"
       "Examples:\n"
       "  moldau tier restore\n"
       "  moldau tier restore --from MkU3OEVBNTcwNTJENDM2Qg --take-over");
@@ -357,8 +379,9 @@ void add_tier_deletions(CLI::App& tier, Action& action) {
       ->type_name("NAME");
   command->add_flag("--execute", remove->execute, "Delete them; without it they are only shown");
   command->footer(
-      "It keeps this cluster's topics, and those that another cluster has taken over.\n"
-      "Exits with 1, and deletes nothing, when a cluster has written there within 24 hours.\n\n"
+      "It leaves this cluster's topics alone. Exits with 1 when it keeps a topic that is "
+      "protected\n"
+      "or taken over. Exits with 1, and deletes nothing, after a write there within 24 hours.\n\n"
       "Example:\n  moldau tier remove MkU3OEVBNTcwNTJENDM2Qg");
 
   const auto lost = tier_options(TierCommand::kGiveUp);

@@ -92,7 +92,7 @@ Ends told_ends(const PartitionReports& reports, base::Offset PartitionReport::* 
 }  // namespace
 
 rt::Task<RenewedCuts> renew_cuts(broker::BrokerServices* node, cuts::Cuts* taker,
-                                 wire::TierBackup* backup, rt::StopToken token) {
+                                 wire::TierBackup* backup, Ends uncopied, rt::StopToken token) {
   rt::Loop& loop = node->loop0();
   std::vector<wire::Cut> kept = co_await rt::run_work(
       loop,
@@ -104,19 +104,25 @@ rt::Task<RenewedCuts> renew_cuts(broker::BrokerServices* node, cuts::Cuts* taker
     fresh = co_await cut_of_tier(node, taker, &kept);
   }
   if (fresh) {
+    // Only the leaders of partitions that have grown are asked.
+    Ends before = kept.empty() ? Ends() : stable_ends_of(kept.back());
+    for (const auto& [id, end] : uncopied) before.erase(id);
+    uncopied = stable_ends_of(*fresh);
+    std::erase_if(uncopied, [&](const auto& one) { return one.second <= before[one.first]; });
     kept.push_back(std::move(*fresh));
   } else {
     backup->cut_problem = fresh.error().why;
     // The older cuts would never be renewed.
     if (fresh.error().error == wire::ErrorCode::kUnsupportedVersion) co_return RenewedCuts();
   }
-  Ends needs;
+  Ends needs = uncopied;
   for (const wire::Cut& cut : kept) needs.merge(needs_of(cut, *backup));
   const Ends stored =
       told_ends(co_await ask_about(node, &needs, false), &PartitionReport::copied_offset);
   drop_spare_cuts(kept, *backup, stored);
-  RenewedCuts renewed{.matters = has_transactions(*backup, kept)};
-  if (renewed.matters) renewed.problem = backup->cut_problem;
+  RenewedCuts renewed{.matters = has_transactions(*backup, kept),
+                      .problem = backup->cut_problem,
+                      .uncopied = unmet(std::move(uncopied), stored)};
   if (!kept.empty()) renewed.awaited = unmet(needs_of(kept.back(), *backup), stored);
   backup->cuts = co_await rt::run_work(loop, [kept = std::move(kept)] {
     std::vector<base::SharedBytes> all;

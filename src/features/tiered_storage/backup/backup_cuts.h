@@ -15,17 +15,20 @@ struct RenewedCuts {
   // True if a restore needs a cut (end offsets that split no transaction): the cluster has
   // transactions, and its brokers support cuts.
   bool matters = false;
-  // Why no new cut was taken although `matters` is set. Empty if one was.
+  // Why no new cut was taken although the brokers support cuts. Empty if one was.
   std::string problem;
   // For each partition whose uploads have not reached the newest cut, the offset that they must
   // reach.
   Ends awaited;
+  // The last stable offsets at the new cut, of the partitions whose uploads have not reached them.
+  Ends uncopied;
 };
 
 // Takes a new cut (end offsets that split no transaction), adds it to the backup, and drops the
-// cuts that are not needed. On entry, `backup` must hold the cuts of the previous backup.
+// cuts that are not needed. On entry, `backup` must hold the cuts of the previous backup, and
+// `uncopied` is that of its result.
 rt::Task<RenewedCuts> renew_cuts(broker::BrokerServices* node, cuts::Cuts* taker,
-                                 wire::TierBackup* backup, rt::StopToken token);
+                                 wire::TierBackup* backup, Ends uncopied, rt::StopToken token);
 
 // Asks the leaders to upload their records to the store at once, if a partition's last stable
 // offset has reached its offset in `ends` and its uploads have not. Returns the entries of `ends`

@@ -104,9 +104,10 @@ rt::Task<Outcome<BackupFolder::Read>> BackupFolder::read(std::string key,
                                   [object] { return from_object<wire::TierBackup>(object); });
 }
 
-rt::Task<Outcome<NewestBackup>> BackupFolder::newest(std::int32_t life) {
+rt::Task<Outcome<NewestBackup>> BackupFolder::newest(std::int32_t life, std::int64_t below) {
   NewestBackup found{.life = life};
   for (const std::int64_t number : lives_.at(life) | std::views::reverse) {
+    if (number >= below) continue;
     const std::string key = key_of(life, number);
     auto object = co_await store_->get(key, limit_);
     if (!object && object.error().kind == objects::Error::Kind::kAbsent) continue;
@@ -114,6 +115,7 @@ rt::Task<Outcome<NewestBackup>> BackupFolder::newest(std::int32_t life) {
     Read backup = CO_TRY(co_await read(key, bytes));
     if (backup) {
       found.backup = std::move(*backup);
+      found.number = number;
       break;
     }
     found.damaged.push_back(key + " cannot be used: " + backup.error());

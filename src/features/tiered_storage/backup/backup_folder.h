@@ -47,6 +47,7 @@ struct NewestBackup {
   std::optional<wire::TierBackup> backup;
   // One sentence for each newer backup that cannot be read.
   std::vector<std::string> damaged;
+  std::int64_t number = 0;
 };
 
 class BackupFolder {
@@ -62,7 +63,8 @@ class BackupFolder {
   [[nodiscard]] const Lives& lives() const { return lives_; }
   // Returns the prefix of the keys of this backup generation.
   [[nodiscard]] std::string keys_of(std::int32_t life) const;
-  rt::Task<Outcome<NewestBackup>> newest(std::int32_t life);
+  // Reads only the backups whose numbers are less than `below`.
+  rt::Task<Outcome<NewestBackup>> newest(std::int32_t life, std::int64_t below = INT64_MAX);
   // Writes the backup under the number after the last one that list() has found in this generation.
   // Returns false if another writer was first. `held` says that this cluster may run on copies of
   // another cluster's disks. The oldest backups are then kept too, since they may be that

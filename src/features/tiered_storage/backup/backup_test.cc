@@ -180,6 +180,15 @@ TEST_F(BackupTest, TellsTheLifeOfATopicThatNoBackupHas) {
   EXPECT_EQ(life_of_topic(minute(50), {}, 0), 0);
 }
 
+TEST_F(BackupTest, OnlyARestoreByCopiesDropsALock) {
+  add_broker(1);
+  const OldTopic old =
+      old_topic({{"moldau.retention.min.ms", "1000"}, {"moldau.retention.lock", "true"}});
+  EXPECT_FALSE(plan(old)->settings.contains("moldau.retention.lock"));
+  const auto moved = plan_topic(old, {.image = &image_, .layers = &layers_, .takes_over = true});
+  EXPECT_EQ(moved->settings.at("moldau.retention.lock"), "true");
+}
+
 TEST_F(BackupTest, KeepsTheRetentionThatTheOldDefaultsGave) {
   add_broker(1);
   layers_.file["log.retention.ms"] = "-1";

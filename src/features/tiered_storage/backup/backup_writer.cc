@@ -206,6 +206,7 @@ rt::Task<> BackupWriter::keep_writing() {
   std::optional<base::Instant> began;
   const base::Duration look = std::max(sync_time(*node_) / kCutLooksInSyncTime, kCutLookPauseMin);
   Ends awaited;
+  std::size_t rounds_behind = 0;
   while (is_due_here()) {
     awaited = co_await copy_upto(node_, std::move(awaited));
     // The last quarter is for the backup to reach the store.
@@ -221,6 +222,12 @@ rt::Task<> BackupWriter::keep_writing() {
     const auto silent = co_await write({.token = scope_.token()}, true);
     outdated_ = outdated_ || (silent && !silent->empty()) || !cuts_.problem.empty();
     awaited = cuts_.awaited;
+    // A restore takes the offsets from a backup whose records are all in the store. Frequent
+    // changes of the metadata must not push the last such backup out.
+    rounds_behind = cuts_.uncopied.empty() ? 0 : rounds_behind + 1;
+    if (rounds_behind > 0 && rounds_behind % (kBackupsKept / 2) == 0) {
+      awaited.insert(cuts_.uncopied.begin(), cuts_.uncopied.end());
+    }
   }
   running_ = false;
 }
@@ -261,12 +268,15 @@ rt::Task<Outcome<std::optional<std::vector<std::int32_t>>>> BackupWriter::write_
   backup.cluster_id = node_->cluster_id();
   backup.time = time;
   backup.metadata_offset = offset;
-  RenewedCuts renewed = co_await renew_cuts(node_, taker_, &backup, limit.token);
+  backup.sync_ms = std::chrono::duration_cast<base::Milliseconds64>(sync_time(*node_));
+  // The cut is taken after the offsets are read, so it has all that the groups had written by then.
   std::vector<std::int32_t> silent = co_await add_groups(node_, image, &backup);
-  const bool stays =
-      if_changed && last.damaged.empty() && co_await rt::run_work(node_->loop0(), [&] {
-        return last.backup && is_still_current(*last.backup, backup);
-      });
+  RenewedCuts renewed = co_await renew_cuts(node_, taker_, &backup, cuts_.uncopied, limit.token);
+  // Only the backups show a restore for how long the store has lacked records.
+  const bool stays = if_changed && last.damaged.empty() && renewed.uncopied.empty() &&
+                     co_await rt::run_work(node_->loop0(), [&] {
+                       return last.backup && is_still_current(*last.backup, backup);
+                     });
   if (!stays) {
     CO_TRY(co_await step_beyond(node_, image, limit));
     const bool held = tier_of(*node_).ownership().is_held;

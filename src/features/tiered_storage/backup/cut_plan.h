@@ -3,7 +3,9 @@
 // (docs/internals/cuts.md). It uses neither clock nor store; any thread.
 #pragma once
 
+#include <cstdint>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "base/ids.h"
@@ -14,6 +16,9 @@
 namespace moldau::backup {
 
 using Ends = std::map<base::TopicIdPartition, base::Offset>;
+
+// Beyond what a cluster can hold: a backup, a manifest or a folder that says more is damaged.
+inline constexpr std::int32_t kOldPartitionsMax = 1'000'000;
 
 // Returns the backup's cuts, oldest first.
 [[nodiscard]] std::vector<wire::Cut> cuts_in(const wire::TierBackup& backup);
@@ -37,9 +42,28 @@ void drop_spare_cuts(std::vector<wire::Cut>& cuts, const wire::TierBackup& backu
 [[nodiscard]] bool has_transactions(const wire::TierBackup& backup,
                                     const std::vector<wire::Cut>& cuts);
 
+// Returns the cut that was taken for the backup, after its groups' offsets were read.
+[[nodiscard]] std::optional<wire::Cut> own_cut_of(const wire::TierBackup& backup);
+// Returns the last stable offsets of the partitions that the cut covers.
+[[nodiscard]] Ends stable_ends_of(const wire::Cut& cut);
+// Returns INT64_MAX for each partition whose uploads the backup's cuts wait for.
+[[nodiscard]] Ends unknown_ends(const wire::TierBackup& backup);
+// Lowers each of `later` to what the partition had at the cut, where the cut tells that.
+[[nodiscard]] Ends ends_at(const wire::Cut& cut, Ends later);
+
+using Groups = std::vector<wire::TierGroups::Group>;
+
+// Returns the groups of all coordinators that have responded to some backup.
+[[nodiscard]] Groups groups_in(const wire::TierBackup& backup);
+// Lowers each offset to its value in `earlier`. One that `earlier` lacks becomes kNoOffset, which
+// stands for the partition's start: a group without an offset might begin at the end.
+void lower_offsets(Groups& groups, const Groups& earlier);
+// Lowers each offset that the cut has to its value there.
+void lower_offsets(Groups& groups, const wire::Cut& cut);
+
 // Resets each group offset that a transaction has committed, before the cut or since, to its value
-// at the cut. The other offsets are kept, since they are newer. Afterwards the consumer groups'
+// at the cut, or else to kNoOffset. The other offsets are kept. Afterwards the consumer groups'
 // topics have ids but no names.
-void set_offsets_to_cut(std::vector<wire::TierGroups::Group>& groups, const wire::Cut& cut);
+void set_offsets_to_cut(Groups& groups, const wire::Cut& cut);
 
 }  // namespace moldau::backup

@@ -60,8 +60,39 @@ TEST_F(CutPlan, OnlyOffsetsOfTransactionsGoBackToTheCut) {
   Ends got;
   for (const auto& one : groups.at(0).topics.at(0).partitions)
     got[{id_, one.partition_index}] = one.offset;
-  EXPECT_EQ(got,
-            (Ends{{at(0), Offset(1)}, {at(1), Offset(2)}, {at(2), Offset(9)}, {at(4), Offset(5)}}));
+  EXPECT_EQ(got, (Ends{{at(0), Offset(1)},
+                       {at(1), Offset(2)},
+                       {at(2), Offset(9)},
+                       {at(3), base::kNoOffset},
+                       {at(4), Offset(5)}}));
+}
+
+TEST_F(CutPlan, OffsetsOnlyGoBackAndOneThatIsNewGoesToTheStart) {
+  Groups groups(1);
+  groups[0].topics.push_back(
+      {.topic_id = id_,
+       .partitions = {later(0, 9, false), later(1, 2, false), later(2, 9, false)}});
+  Groups earlier(1);
+  earlier[0].topics.push_back(
+      {.topic_id = id_, .partitions = {later(0, 5, false), later(1, 5, false)}});
+  lower_offsets(groups, earlier);
+  const auto& got = groups[0].topics[0].partitions;
+  EXPECT_EQ(got[0].offset, Offset(5));
+  EXPECT_EQ(got[2].offset, base::kNoOffset);
+  lower_offsets(groups, wire::Cut{.groups = {{.offsets = {then(0, 4, false)}}}});
+  EXPECT_EQ(got[0].offset, Offset(4));
+  EXPECT_EQ(got[1].offset, Offset(2));
+}
+
+TEST_F(CutPlan, ALaterEndStandsInForOneThatACutLacks) {
+  const Ends ends{{at(0), Offset(9)}, {at(1), Offset(9)}, {at(2), Offset(9)}};
+  const wire::Cut leaderless{
+      .topics = {{.topic_id = id_, .led_ends = {Offset(4), base::kNoOffset}}}};
+  EXPECT_EQ(ends_at(leaderless, ends),
+            (Ends{{at(0), Offset(4)}, {at(1), Offset(9)}, {at(2), Offset(0)}}));
+  EXPECT_EQ(ends_at({.topics = {{.topic_id = id_}}}, ends), ends);
+  EXPECT_TRUE(unmet(ends_at({}, ends), {{at(0), Offset(0)}, {at(1), Offset(0)}, {at(2), Offset(0)}})
+                  .empty());
 }
 
 }  // namespace

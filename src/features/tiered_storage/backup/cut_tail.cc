@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <optional>
+#include <tuple>
 #include <utility>
 #include <vector>
 
+#include "backup/restore_losses.h"
 #include "base/number_text.h"
 #include "base/result.h"
 #include "config/link_settings.h"
@@ -124,10 +126,11 @@ class TailCutter {
         whole_(std::move(whole)) {}
 
   rt::Task<objects::Result<CutPartition>> run();
+  // The offset from which commits are cut off. Nothing when the cut takes nothing from the
+  // partition.
+  rt::Task<objects::Result<std::optional<base::Offset>>> find_start();
 
  private:
-  // Nothing when the cut takes nothing from the partition.
-  rt::Task<objects::Result<std::optional<base::Offset>>> find_end();
   // Nothing when the cut does not speak of the partition.
   [[nodiscard]] std::optional<base::Offset> end_in_cut() const;
   rt::Task<objects::Result<bool>> may_have_commits();
@@ -225,24 +228,24 @@ rt::Task<objects::Result<std::int64_t>> TailCutter::set_aside(const tier::Manife
   co_return records;
 }
 
-rt::Task<objects::Result<std::optional<base::Offset>>> TailCutter::find_end() {
+rt::Task<objects::Result<std::optional<base::Offset>>> TailCutter::find_start() {
   const std::optional<base::Offset> listed = end_in_cut();
   const base::Offset from = std::max(listed.value_or(base::Offset(0)), base::Offset(0));
   if (from >= whole_.end && whole_.open.empty()) co_return std::nullopt;
   if (!CO_TRY(co_await may_have_commits())) co_return std::nullopt;
   if (!listed) {
-    job_->remark(word::kTransaction, partition_text(terms_.topic->topic.name, terms_.partition),
-                 "the cut does not cover it, so its last transactions can be torn");
+    name_loss(*job_, word::kTransaction, partition_text(terms_.topic->topic.name, terms_.partition),
+              "the cut does not cover it, so its last transactions can be torn");
     co_return std::nullopt;
   }
-  co_return CO_TRY(co_await first_commit_from(from));
+  co_return from;
 }
 
 rt::Task<objects::Result<CutPartition>> TailCutter::run() {
   CutPartition uncut{.manifest = whole_};
-  const std::optional<base::Offset> found = CO_TRY(co_await find_end());
+  const std::optional<base::Offset> found = CO_TRY(co_await find_start());
   if (!found) co_return uncut;
-  const base::Offset end = *found;
+  const base::Offset end = CO_TRY(co_await first_commit_from(*found));
   // Leaders copy only decided transactions, but nothing says how those at a fork's end have ended.
   if (end == whole_.end && (whole_.open.empty() || whole_.was_cut)) co_return uncut;
   tiering::Stored stored = CO_TRY(co_await archive_.load());
@@ -278,6 +281,12 @@ rt::Task<Outcome<CutPartition>> end_at_cut(Job* job, TailTerms terms, tier::Mani
   auto done = co_await cutter.run();
   if (done || !tiering::is_loss(done.error())) co_return outcome_of(std::move(done));
   co_return CutPartition{.manifest = std::move(adopted), .obstacle = done.error().message};
+}
+
+rt::Task<> check_cut_covers(Job* job, TailTerms terms, tier::Manifest manifest) {
+  TailCutter cutter(job, std::move(terms), std::move(manifest));
+  // end_at_cut() reports an error of the store.
+  std::ignore = co_await cutter.find_start();
 }
 
 rt::Task<Outcome<void>> complete_tails(Job* job, TailTerms terms) {

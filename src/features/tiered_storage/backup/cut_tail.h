@@ -34,6 +34,10 @@ struct CutPartition {
 // set.
 rt::Task<Outcome<CutPartition>> end_at_cut(Job* job, TailTerms terms, tier::Manifest adopted);
 
+// Names it as a loss if the partition has transactions and the cut does not cover it. It changes
+// nothing, so TailTerms::prefix may be the old cluster's.
+rt::Task<> check_cut_covers(Job* job, TailTerms terms, tier::Manifest manifest);
+
 // Adds empty partitions to the topic in CLUSTER-ID.rescued that keeps the records which
 // end_at_cut() has removed, so that this topic lacks no partition. Call it only if some partition
 // has such records.

@@ -11,22 +11,18 @@
 #include "backup/backup_file.h"
 #include "backup/cut_plan.h"
 #include "backup/restore_cut.h"
-#include "backup/shortfall.h"
 #include "backup/tiered.h"
 #include "base/number_text.h"
 #include "base/result.h"
 #include "config/link_settings.h"
+#include "config/protection_rules.h"
 #include "metadata/reserved_topics.h"
 #include "metadata/schemas_topic.h"
-#include "rt/work.h"
 #include "tier/names.h"
 #include "tiering/debts.h"
 
 namespace moldau::backup {
 namespace {
-
-// Beyond what a cluster can hold: a manifest or a folder that says more is damaged.
-constexpr std::int32_t kOldPartitionsMax = 1'000'000;
 
 // Where the topic has given up a setting since the backup, the old default is not known.
 void take_newer_settings(OldTopic& topic, config::Values settings) {
@@ -53,30 +49,13 @@ rt::Task<Outcome<void>> add_chosen_cut(Job* job, OldCluster* old) {
   co_return Outcome<void>();
 }
 
-// The newest cut has the leaders' ends, whichever cut the restore ends at.
-rt::Task<> tell_uncopied(Job* job, const OldCluster* old) {
-  const std::vector<wire::Cut> all = co_await rt::run_work(
-      job->loop(), [only = wire::TierBackup{.cuts = old->backup.cuts}] { return cuts_in(only); });
-  if (all.empty()) co_return;
-  std::map<base::TopicId, std::vector<base::Offset>> in_cut;
-  for (const wire::Cut::Topic& topic : all.back().topics) in_cut[topic.topic_id] = topic.ends;
-  for (const StoredTopic& stored : old->topics) {
-    const std::vector<base::Offset>& ends = in_cut[stored.topic.id];
-    for (const auto& [index, end] : stored.ends) {
-      if (index >= ends.size()) break;
-      const tier::Manifest manifest{.end = end};
-      auto shortfall = find_shortfall({.name = partition_text(stored.topic.name, index),
-                                       .manifest = &manifest,
-                                       .cut_end = ends[index]});
-      if (shortfall) job->add(std::move(*shortfall));
-    }
-  }
-}
-
 class OldClusterReader {
  public:
   explicit OldClusterReader(Job* job)
-      : job_(job), from_(job->request().from), prefix_(tier::cluster_prefix(from_)) {}
+      : job_(job),
+        from_(job->request().from),
+        prefix_(tier::cluster_prefix(from_)),
+        backups_(job->backup_folder(from_)) {}
 
   rt::Task<Outcome<std::optional<OldCluster>>> run();
 
@@ -103,6 +82,7 @@ class OldClusterReader {
   Job* job_;
   std::string from_;
   std::string prefix_;
+  BackupFolder backups_;
   NewestBackup chosen_;  // of life 0 when the store has no backup
   LifeTimes lives_;
   wire::TierBackup backup_;
@@ -123,16 +103,15 @@ rt::Task<bool> OldClusterReader::has_records(const NewestBackup* found) {
 
 rt::Task<Outcome<bool>> OldClusterReader::choose_backup() {
   broker::BrokerServices* node = job_->node();
-  BackupFolder backup_folder = job_->backup_folder(from_);
-  CO_TRY(co_await backup_folder.list());
+  CO_TRY(co_await backups_.list());
   if (!co_await broker::catch_up(node)) {
     co_return std::unexpected("this broker cannot learn the newest metadata from a controller");
   }
   const std::int32_t wanted = job_->request().life;
   std::vector<NewestBackup> lives;
   std::vector<NewestBackup> without_records;
-  for (const auto& [life, numbers] : backup_folder.lives()) {
-    NewestBackup found = CO_TRY(co_await backup_folder.newest(life));
+  for (const auto& [life, numbers] : backups_.lives()) {
+    NewestBackup found = CO_TRY(co_await backups_.newest(life));
     bool own = false;
     lives_[life] = base::Timestamp(0);
     if (found.backup) {
@@ -189,9 +168,17 @@ void OldClusterReader::take_manifest(Candidate& candidate, const tier::Manifest&
   if (first) topic.name = manifest.topic;
   // One that no leader has written has the settings of another topic.
   const bool led = manifest.leader_epoch != base::kNoLeaderEpoch;
-  const bool newer = manifest.synced > std::max(stored.synced, backup_.time);
+  const config::Values settings(manifest.settings.begin(), manifest.settings.end());
+  // A change of settings alone leaves `synced` as it is.
+  const bool newer =
+      manifest.synced > std::max(stored.synced, backup_.time) ||
+      (config::protection_of(settings).lock_end && !config::protection_of(topic.settings).lock_end);
   if (led && (newer || (!topic.in_force && !candidate.was_led))) {
-    take_newer_settings(topic, {manifest.settings.begin(), manifest.settings.end()});
+    take_newer_settings(topic, settings);
+  } else if (led) {
+    for (const auto& [key, value] : config::missing_protection(topic.settings, settings)) {
+      topic.settings[key] = value;
+    }
   }
   candidate.was_led = candidate.was_led || led;
   topic.tiered = true;
@@ -347,8 +334,10 @@ rt::Task<Outcome<std::optional<OldCluster>>> OldClusterReader::run() {
   std::vector<StoredTopic> topics = settle();
   OldCluster old{
       .has_backup = has_backup, .backup = std::move(backup_), .topics = std::move(topics)};
-  if (has_backup) CO_TRY(co_await add_chosen_cut(job_, &old));
-  co_await tell_uncopied(job_, &old);
+  if (has_backup) {
+    CO_TRY(co_await add_chosen_cut(job_, &old));
+    CO_TRY(co_await choose_offsets(job_, &old, &backups_, chosen_));
+  }
   if (from_ == job_->node()->cluster_id()) {
     job_->remark(word::kNote, "cluster " + from_,
                  "this cluster has the same id, so both share " + prefix_ +

@@ -11,6 +11,7 @@
 #include "backup/restore_plan.h"
 #include "wire/cut.h"
 #include "wire/tier_backup.h"
+#include "wire/tier_groups.h"
 
 namespace moldau::backup {
 
@@ -42,6 +43,9 @@ struct OldCluster {
   std::vector<StoredTopic> topics;
   // The cut at which the restore ends: an end offset for each partition that splits no transaction.
   std::optional<wire::Cut> cut = std::nullopt;
+  // The offsets to restore, with the old ids of the topics. kNoOffset stands for a partition's
+  // start.
+  std::vector<wire::TierGroups::Group> groups = {};
 
   [[nodiscard]] base::Timestamp cut_time() const { return cut ? cut->time : base::kNoTimestamp; }
 };

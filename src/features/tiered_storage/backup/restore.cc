@@ -6,6 +6,7 @@
 #include "apis/forward.h"
 #include "backup/backup_file.h"
 #include "backup/check_debts.h"
+#include "backup/restore_losses.h"
 #include "backup/restore_orphans.h"
 #include "backup/take_over.h"
 #include "backup/tiered.h"
@@ -20,7 +21,7 @@ constexpr std::size_t kUnguardedTopicsNamed = 5;
 std::string why_nothing_follows(const OldCluster& old) {
   std::string text =
       "without the old ACLs the records might be open to clients that could not read them before. "
-      "--topic NAME restores a topic without its ACLs";
+      "--topic NAME --accept-loss restores a topic all the same";
   for (std::size_t i = 0; i < std::min(old.topics.size(), kUnguardedTopicsNamed); ++i) {
     text += (i == 0 ? "; the store has " : ", ") + old.topics[i].topic.name.value();
   }
@@ -88,11 +89,13 @@ rt::Task<Outcome<void>> restore_cluster(Job* job, BackupWriter* writer) {
     if (std::ranges::any_of(old->topics, has_name)) continue;
     job->alarm(word::kNotRestored, "topic " + name.value(), "the store has no such topic to give");
   }
+  const bool whole = request.topics.empty();
+  if (!whole) co_await check_topic_acls(job, old);
+  if (!co_await check_losses(job, old)) co_return Outcome<void>();
   if (request.take_over && !request.force) CO_TRY(co_await check_owner_is_gone(job, old));
   if (job->stopped()) co_return Outcome<void>();
   job->audit("began to restore cluster " + request.from +
              (request.take_over ? ", taking over its objects" : ", copying its objects"));
-  const bool whole = request.topics.empty();
   if (whole) co_await restore_settings(job, &old->backup);
   if (whole && !co_await restore_access(job, old)) {
     if (job->stopped()) co_return Outcome<void>();
@@ -101,6 +104,7 @@ rt::Task<Outcome<void>> restore_cluster(Job* job, BackupWriter* writer) {
     job->audit("gave up the restore of cluster " + request.from + " for lack of its ACLs");
     co_return Outcome<void>();
   }
+  if (!whole && !co_await restore_topic_acls(job, old)) co_return Outcome<void>();
   const RestoredTopics topics = CO_TRY(co_await restore_topics(job, old));
   if (!job->stopped()) co_await restore_missing_objects(job, &topics);
   tell_rescued_schemas(*job, topics);

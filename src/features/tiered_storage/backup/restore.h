@@ -36,6 +36,11 @@ rt::Task<> restore_links(Job* job, const wire::TierBackup* backup);
 // Restores the ACLs, so that they protect the data that is restored afterwards, and then users and
 // quotas. Returns false if the restored data would not be protected as it was in the old cluster.
 rt::Task<bool> restore_access(Job* job, const OldCluster* old);
+// For a restore with --topic: names it as a loss if this cluster would not enforce the old ACLs.
+rt::Task<> check_topic_acls(Job* job, const OldCluster* old);
+// For a restore with --topic: restores the ACLs of those topics. Returns false unless all are
+// there.
+rt::Task<bool> restore_topic_acls(Job* job, const OldCluster* old);
 // Restores the ACLs that were held back because they could have taken away the caller's right to
 // run the restore again.
 rt::Task<> restore_last_acls(Job* job, const wire::TierBackup* backup);

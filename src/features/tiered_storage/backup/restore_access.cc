@@ -8,8 +8,10 @@
 
 #include "backup/reports.h"
 #include "backup/restore.h"
+#include "backup/restore_losses.h"
 #include "base/text.h"
 #include "metadata/access_item.h"
+#include "metadata/set_aside.h"
 #include "peers/peer_channel.h"
 #include "raft/voter_set.h"
 #include "wire/describe_acls_request.h"
@@ -212,7 +214,48 @@ rt::Task<std::string> why_unguarded(Job* job, const OldAccess* access, bool has_
   co_return co_await why_controllers_unguarded(job);
 }
 
+// The old ACLs of the named topics that this cluster lacks. One for a prefix or for all topics is
+// narrowed to the name, since it must not open or close this cluster's other topics.
+AccessItems acls_of_topics(const Job& job, const OldCluster& old) {
+  const broker::ImagePtr image = job.node()->image();
+  std::set<std::string> names;
+  for (const StoredTopic& stored : old.topics) {
+    const std::string_view name = stored.topic.name.view();
+    if (image->topic(name) != nullptr) continue;
+    names.emplace(name);
+    const std::string_view origin = metadata::named_origin(name);
+    if (image->topic(origin) == nullptr) names.emplace(origin);
+  }
+  AccessItems narrowed;
+  std::set<metadata::Acl> seen;
+  for (const metadata::AccessItem& item : access_in(job, old.backup).first_acls) {
+    if (metadata::find_item(*image, item)) continue;
+    const auto& acl = std::get<metadata::Acl>(item);
+    for (const std::string& name : names) {
+      const metadata::AclFilter applying{.type = metadata::AclResource::kTopic,
+                                         .pattern = metadata::AclPattern::kMatch,
+                                         .name = name};
+      const metadata::Acl own{.target = {.name = name}, .entry = acl.entry};
+      if (applying.matches(acl.target) && seen.insert(own).second) narrowed.emplace_back(own);
+    }
+  }
+  return narrowed;
+}
+
 }  // namespace
+
+rt::Task<> check_topic_acls(Job* job, const OldCluster* old) {
+  const OldAccess access = access_in(*job, old->backup);
+  const std::string why = co_await why_unguarded(job, &access, true);
+  if (!why.empty()) name_loss(*job, word::kNotRestored, "the protection of the ACLs", why);
+}
+
+rt::Task<bool> restore_topic_acls(Job* job, const OldCluster* old) {
+  job->count("acls", 0);
+  const AccessItems acls = acls_of_topics(*job, *old);
+  job->begin_phase("restoring the ACLs of the topics", acls.size());
+  co_return co_await add_acls(job, acls);
+}
 
 rt::Task<bool> restore_access(Job* job, const OldCluster* old) {
   job->begin_phase("restoring ACLs, users and quotas", old->backup.access.size());

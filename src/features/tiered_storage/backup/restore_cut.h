@@ -6,6 +6,7 @@
 #include <string>
 
 #include "backup/job.h"
+#include "backup/old_cluster.h"
 #include "wire/cut.h"
 #include "wire/tier_backup.h"
 
@@ -24,8 +25,14 @@ struct ChosenCut {
 // restored one by one end at the same cut.
 rt::Task<Outcome<ChosenCut>> choose_cut(Job* job, const wire::TierBackup* backup);
 
+// Gives `old` its groups, and names the partitions that lack records. Offsets from outside of
+// transactions are those of the newest backup whose partition ends the restore reaches, since any
+// topic may have a group's output. OldCluster::backup is that of `newest`, and its cut is chosen.
+rt::Task<Outcome<void>> choose_offsets(Job* job, OldCluster* old, BackupFolder* backups,
+                                       NewestBackup newest);
+
 // Adds the cut's age to the last backup in the job's result, and a finding if a needed cut is
-// missing or older than the backup.
+// missing or older than the backup. For a restore without --latest, a missing cut is a loss.
 void report_cut(Job& job, const ChosenCut& chosen);
 // Calls choose_cut() and report_cut(), for a command that changes nothing.
 rt::Task<> look_at_cut(Job* job, const wire::TierBackup* backup);

@@ -7,6 +7,7 @@
 
 #include "backup/backup_file.h"
 #include "base/number_text.h"
+#include "base/planted.h"
 #include "base/result.h"
 #include "config/link_history.h"
 #include "config/link_settings.h"
@@ -236,7 +237,9 @@ std::expected<TopicPlan, std::string> plan_topic(const OldTopic& old, const NewC
     plan.settings[std::string(links::kForkEpochKey)] =
         std::to_string(std::int64_t{old.highest_epoch.value()} + 1);
   }
-  drop_lock(plan, old);
+  if (!cluster.takes_over || base::planted(base::PlantedBug::kRestoreDropsLock)) {
+    drop_lock(plan, old);
+  }
   plan_links(plan, old);
   plan_defaults(plan, old, cluster);
   TRY(plan_replicas(plan, old, cluster));

@@ -37,6 +37,8 @@ struct NewCluster {
   const metadata::Image* image = nullptr;
   const config::Layers* layers = nullptr;
   std::string store_region;
+  // True if the cluster takes the objects over, and so gets the only copy of the records.
+  bool takes_over = false;
 };
 
 struct TopicPlan {

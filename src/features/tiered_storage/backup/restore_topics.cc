@@ -12,15 +12,13 @@
 #include "backup/backup_file.h"
 #include "backup/copies.h"
 #include "backup/cut_tail.h"
-#include "backup/object_walk.h"
 #include "backup/restore.h"
+#include "backup/restore_losses.h"
 #include "backup/tiered.h"
 #include "base/endian.h"
 #include "base/number_text.h"
 #include "base/result.h"
 #include "config/link_settings.h"
-#include "config/protection_rules.h"
-#include "config/topic_config.h"
 #include "controller/controller.h"
 #include "link_state/linked_topic.h"
 #include "rt/random.h"
@@ -183,10 +181,11 @@ rt::Task<Outcome<void>> TopicRestore::begin(Restoration* topic) {
   }
   CO_TRY(co_await check_not_deleted(topic));
   topic->resumes_take_over = std::ranges::any_of(topic->note.attempts, &Attempt::take_over);
+  const bool take_over = job_->request().take_over;
   topic->plan = CO_TRY(plan_topic(old, {.image = image.get(),
                                         .layers = &node->publisher().layers(),
-                                        .store_region = store_region(node->shard(0))}));
-  const bool take_over = job_->request().take_over;
+                                        .store_region = store_region(node->shard(0)),
+                                        .takes_over = take_over}));
   if (take_over && !topic->stored->heir.empty() && topic->stored->heir != node->cluster_id()) {
     co_return std::unexpected("cluster " + topic->stored->heir +
                               " has taken it over: restore from that cluster, or, if that is "
@@ -258,12 +257,8 @@ rt::Task<> TopicRestore::adopt_nth(std::size_t index) {
   std::string& epoch = topic->plan.settings[std::string(links::kForkEpochKey)];
   epoch = std::to_string(std::max(base::parse_integer(epoch).value_or(0),
                                   std::int64_t{manifest->highest_epoch().value()} + 1));
-  const config::TopicConfig settings = config::protect(
-      config::resolve_topic(job_->node()->publisher().layers(), topic->plan.settings));
-  if (!settings.cleanup_delete || settings.retention_time.count() < 0) co_return;
-  const tiering::Archive archive = job_->archive(prefix);
-  const base::Offset start = co_await start_after_expiry(
-      &archive, &kept, job_->loop().wall_now() - settings.retention_time.count());
+  const base::Offset start =
+      co_await start_after_retention(job_, prefix, &kept, &topic->plan.settings);
   topic->expired_before[place] = start;
 }
 

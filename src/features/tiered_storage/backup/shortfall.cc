@@ -20,15 +20,6 @@ std::optional<wire::ManageTierResponse::Finding> find_shortfall(const PartitionE
   };
   const tier::Manifest none;
   const tier::Manifest& manifest = ends.manifest == nullptr ? none : *ends.manifest;
-  if (ends.leader == nullptr) {
-    if (manifest.end >= ends.cut_end) return std::nullopt;
-    // No run of a restore can bring these records, so they do not make it fail.
-    return found(kind::kBehind,
-                 fmt::format("it lacks the offsets {} to {}, which its cluster had at the last "
-                             "backup and has not copied",
-                             manifest.end.value(), ends.cut_end.value() - 1),
-                 false);
-  }
   const auto& leader = *ends.leader;
   if (manifest.state == tier::State::kTakenOver) {
     return found(kind::kStore, "cluster " + manifest.heir + " has taken it over");

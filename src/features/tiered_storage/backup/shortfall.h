@@ -1,5 +1,5 @@
-// Compares a partition's manifest with its leader's offsets and with a backup's cut, for `moldau
-// tier status`, `sync`, `check` and `restore`. It uses neither clock nor store; any loop.
+// Compares a partition's manifest with its leader's offsets, for `moldau tier status`, `sync` and
+// `check`. It uses neither clock nor store; any loop.
 #pragma once
 
 #include <cstdint>
@@ -18,11 +18,8 @@ struct PartitionEnds {
   std::string name;
   // Null if the store has no manifest of the partition.
   const tier::Manifest* manifest = nullptr;
-  // The leader's report from before the manifest was read. Null in a restore, which has no leader
-  // to ask.
+  // The leader's report from before the manifest was read.
   const wire::ReportTierResponse::Partition* leader = nullptr;
-  // The partition's end offset in the backup's newest cut (end offsets that split no transaction).
-  base::Offset cut_end = base::kNoOffset;
   // True if the cluster deletes no record in the store, because it may run on copies of another
   // cluster's disks.
   bool is_held = false;
@@ -30,8 +27,8 @@ struct PartitionEnds {
   std::int64_t switches = 0;
 };
 
-// Returns a finding for the most serious mismatch between the manifest and the leader's report or,
-// without a report, `cut_end`. Returns nullopt if there is none.
+// Returns a finding for the most serious mismatch between the manifest and the leader's report.
+// Returns nullopt if there is none.
 [[nodiscard]] std::optional<wire::ManageTierResponse::Finding> find_shortfall(
     const PartitionEnds& ends);
 
