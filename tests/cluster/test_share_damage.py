@@ -1,6 +1,6 @@
 """The leader of a queue has lost jobs, and the other replica is down."""
 
-from tests.cluster.share_wire import ACCEPT, FAST, GAP, REJECT, Member, Queue, port_of
+from tests.cluster.share_wire import ACCEPT, FAST, REJECT, Member, Queue, port_of
 from tests.lib.batches import batch
 from tests.lib.harness import Cluster, expect, guards
 
@@ -42,6 +42,14 @@ def work(queue, first, last, verdict=ACCEPT):
     offsets, records = queue.cluster.wait(f"jobs of {queue.name} come", attempt)
     expect(offsets == (first, last), f"{queue.name} delivers {offsets}, not {first} to {last}")
     return records
+
+
+def fetch_nothing(queue):
+    member = Member(queue, port_of(queue.cluster.leader(queue.name)), "ann")
+    jobs = member.fetch(wait=100)
+    member.hang_up()
+    expect(not jobs, f"{queue.name} delivers {jobs}")
+    return True
 
 
 @guards("different-damage")
@@ -86,15 +94,11 @@ def test_a_queue_goes_on_and_gets_lost_jobs_later(folder):
         cluster.start(other)
         for queue in back, recent:
             expect(b"precious" in work(queue, 1, 1), "the lost job came without its record")
-        work(gone, 1, 1, GAP)
-
-        def letters():
-            member = Member(rejected, port_of(cluster.leader("rejected")), "ann")
-            member.fetch(wait=100)
-            member.hang_up()
-            return rejected.letters("dlq.all")
-
-        expect("precious" in cluster.wait("the letter comes", letters)[0][0], "it has no copy")
+        cluster.wait("the leader finishes the job that no replica has",
+                     lambda: fetch_nothing(gone) and gone.lag() == 0)
+        letters = cluster.wait("the letter comes",
+                               lambda: fetch_nothing(rejected) and rejected.letters("dlq.all"))
+        expect("precious" in letters[0][0], "it has no copy")
         for topic in "headless", "__share_group_state":
             cluster.wait_for_full_isr(topic)
         last.stop()

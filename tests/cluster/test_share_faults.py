@@ -156,7 +156,7 @@ def test_offsets_that_compaction_has_emptied_get_no_letter(folder):
         cluster.wait("it is compacted", lambda: cluster.run(
             "consume", "work", "--from", "beginning", "--exit").stdout.count("v") == 4)
         ann = Member(queue, port_of(cluster[1]), "ann")
-        same(ann.fetch(), [(0, 5, 1)])
-        same(ann.acknowledge([(0, 5, REJECT)]), 0)
+        same(ann.fetch(), [(1, 1, 1), (3, 5, 1)])
+        same(ann.acknowledge([(1, 1, REJECT), (3, 5, REJECT)]), 0)
         cluster.wait("they are archived", lambda: queue.start_offset() == 6)
         same([letter[3] for letter in queue.letters("dlq.work")], ["1", "3", "4", "5"])

@@ -4,7 +4,7 @@ import concurrent.futures
 import shutil
 
 from tests.cluster.share_wire import (
-    ACCEPT, FAST, GAP, INVALID_RECORD_STATE, INVALID_SESSION_EPOCH, NOT_LEADER, POLICY_VIOLATION,
+    ACCEPT, FAST, INVALID_RECORD_STATE, INVALID_SESSION_EPOCH, NOT_LEADER, POLICY_VIOLATION,
     REJECT, RELEASE, RENEW, SESSION_LIMIT_REACHED, SESSION_NOT_FOUND, Member, Queue, batches_in,
     port_of,
 )
@@ -109,15 +109,24 @@ def check_transactions(cluster):
             records=records)
         same(ask(node, "EndTxn", 3, committed=committed, **ids)["error_code"], 0)
     ann, = members(queue, node, "ann")
-    # As in Kafka the markers come too, but no aborted record.
-    taken = []
-    while 5 not in taken:
-        for first, last, _ in ann.fetch():
-            taken += range(first, last + 1)
-        expect(0 not in batches_in(ann.entries[0]["records"]), "the aborted batch is sent")
-    same(taken, [2, 3, 4, 5])
-    same(ann.acknowledge([(2, 2, GAP), (3, 4, ACCEPT), (5, 5, GAP)], epoch=-1), 0)
+    cluster.wait("the last marker is written", lambda: cluster.query(
+        "group", "describe", queue.name)[0]["partitions"][0]["end"] == 6)
+    same(ann.fetch(), [(3, 4, 1)])
+    same(batches_in(ann.entries[0]["records"]), [3])
+    same(ann.acknowledge([(3, 4, ACCEPT)], epoch=-1), 0)
     same(queue.start_offset(), 6)
+
+
+def check_last_deliveries(cluster):
+    queue = Queue(cluster, "last", 2, "share.delivery.count.limit=2")
+    ann, = members(queue, cluster[1], "ann")
+    for partition in range(2):
+        queue.produce(2, partition)
+        same(fetch_until_records(cluster, ann), {partition: [(0, 1, 1)]})
+    same(ann.acknowledge({partition: [(0, 1, RELEASE)] for partition in range(2)}), 0)
+    same(sorted(list(ann.fetch_all().items()) for _ in range(4)),
+         [[(partition, [(offset, offset, 2)])] for partition in range(2) for offset in range(2)])
+    ann.hang_up()
 
 
 def check_starts_and_limits(cluster):
@@ -155,6 +164,7 @@ def test_one_node(folder):
         check_admin_changes(check_locks(cluster))
         check_a_group_that_is_made_anew(cluster)
         check_transactions(cluster)
+        check_last_deliveries(cluster)
         check_starts_and_limits(cluster)
         cluster[1].stop()
 

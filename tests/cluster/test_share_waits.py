@@ -154,13 +154,6 @@ def check_transactions(cluster):
     same(ann.acknowledge([(4, 4, ACCEPT)]), 0)
     cluster.wait("the last marker is passed", lambda: queue.start_offset() == 6)
     ann.hang_up()
-    for backoff, acquired in (0, [(3, 5, 1)]), (HOUR, [(3, 4, 1)]):
-        queue.set("moldau.share.order=none", f"moldau.share.backoff.ms={backoff}")
-        cluster.run("group", "reset", queue.name, "--to", "3", "--execute")
-        bob = member_of(queue, f"bob{backoff}")
-        same(bob.fetch(), acquired)
-        same(bob.acknowledge([(*acquired[0][:2], ACCEPT)]), 0)
-        same(queue.start_offset(), 6)
 
 
 @guards("queue")
@@ -219,18 +212,18 @@ def test_each_leader_says_why_records_wait(folder):
         check_holders_do_not_wait(cluster, next(iter(entries.values())))
 
 
-def test_windows_shrink_when_the_memory_for_groups_is_short(folder):
-    """The node has 1,152 units of 4 KiB, and each full schedule takes 47."""
+def test_fewer_records_may_wait_when_the_memory_for_groups_is_short(folder):
+    """The node has 1,152 units of 4 KiB, and the records of each partition would take 64."""
     def used():
         return node.metric('moldau_limit_used{limit="share.partitions"}')
 
     def take(offset, acks):
-        """That record of each partition."""
+        """That record and the next of each partition."""
         missing = set(range(partitions))
 
         def fetch():
             for partition, ranges in ann.fetch_all(acks=dict(acks), wait=500).items():
-                same(ranges, [(offset, offset, 1)])
+                same(ranges, [(offset, offset + 1, 1)])
                 missing.remove(partition)
             acks.clear()
             return not missing
@@ -240,16 +233,17 @@ def test_windows_shrink_when_the_memory_for_groups_is_short(folder):
     with Cluster(folder, 1, FAST | {"moldau.memory.limit.bytes": 32 << 20}) as cluster:
         node = cluster[1]
         queue = Queue(cluster, "work", partitions, ORDER, "share.partition.max.record.locks=4000")
-        ann, records = member_of(queue), keyed("a" * 6000, packed=True)
+        ann, records = member_of(queue), keyed("ab" * 3000, packed=True)
         for partition in range(partitions):
             queue.append(records, partition)
         take(0, {})
         expect(1152 / 2 < used() <= 1152 * 3 / 4 + partitions, f"{used()} units")
         seen = node.metric('moldau_share_records_waiting{reason="key"}')
-        expect(seen < partitions * 3999, "each window is whole")
+        expect(seen < partitions * 5998, "each schedule is whole")
         expect(sum(values_of(node, REFUSALS)) > 0, "no refusal is counted")
-        for offset in range(1, 70):
-            take(offset, {index: [(offset - 1, offset - 1, ACCEPT)] for index in range(partitions)})
+        expect(node.metric('moldau_problems{kind="share-waiting-limit"}') > 0, "no problem")
+        for offset in range(2, 72, 2):
+            take(offset, {index: [(offset - 2, offset - 1, ACCEPT)] for index in range(partitions)})
         queue.set("moldau.share.order=none")
-        ann.acknowledge({index: [(69, 69, ACCEPT)] for index in range(partitions)})
+        ann.acknowledge({index: [(70, 71, ACCEPT)] for index in range(partitions)})
         cluster.wait("the memory is given back", lambda: used() == partitions)

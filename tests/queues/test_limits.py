@@ -50,25 +50,15 @@ def test_the_quota_for_fetches_holds_members_back(folder):
                "no fetch was throttled")
 
 
-@guards("queue")
-def test_the_window_of_locks_and_the_size_of_a_group(folder):
+def test_the_size_of_a_group(folder):
     with (Cluster(folder, 1, SETTINGS | {"group.share.max.size": 2}) as cluster,
           contextlib.ExitStack() as running):
         cluster.create_topic("jobs", 1)
-        set_group(cluster, "workers", share_partition_max_record_locks=100)
-        produce(cluster, "jobs", ["first stall"])
-        slow, quick = (Worker(folder, client, cluster.bootstrap, "workers", "jobs")
-                       for client in ("python", "go"))
-        running.enter_context(slow)
-        running.enter_context(quick)
-        cluster.wait("a member stalls", lambda: slow.events() or quick.events())
-        if quick.events():
-            slow, quick = quick, slow
-        produce(cluster, "jobs", (f"n{number} accept" for number in range(1000)),
-                "--batch-bytes", 300)
-        # Read in this order, the first shows what was given before the stalled record was finished.
-        given, stalled = cluster.wait("the other member goes on", quick.events), slow.story("first")
-        expect(stalled != "got 1" or len({name for _, name, _ in given}) < 150, len(given))
+        set_group(cluster, "workers")
+        for client in "python", "go":
+            running.enter_context(Worker(folder, client, cluster.bootstrap, "workers", "jobs"))
+        produce(cluster, "jobs", ["first accept"])
+        cluster.wait("the group exists", lambda: cluster.query("group", "list"))
         cluster.wait("two members", lambda: len(
             cluster.query("group", "describe", "workers")[0]["members"]) == 2)
         said = take(cluster, status=1).stderr
