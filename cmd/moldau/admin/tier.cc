@@ -434,7 +434,7 @@ void add_tier(CLI::App& app, Action& action) {
                              sync, action);
   command->add_flag(
       "--take-over", sync->take_over,
-      "This copy of the disks replaces the original, which can then only read the store");
+      "Own the store again after a move or a rebuilt quorum; refused if the store is ahead");
   command->footer(
       "Exits with 1, and names what is behind, when nothing has moved for --timeout seconds.\n\n"
       "Example:\n  moldau tier sync --timeout 60");
