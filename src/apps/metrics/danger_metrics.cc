@@ -68,7 +68,6 @@ void add_settings_on_topics(const metadata::Image& image, survey::CheckFacts& fa
 void add_coordinated_groups(const broker::GroupLags& groups, survey::CheckFacts& facts) {
   std::map<base::GroupId, std::vector<survey::GroupPosition>> positions;
   for (const broker::GroupLag& lag : groups.lags) {
-    if (lag.delay) facts.delays[lag.group.value()] = *lag.delay;
     positions[lag.group].push_back(
         {.partition = lag.partition,
          .committed = lag.committed,
@@ -83,22 +82,6 @@ void add_coordinated_groups(const broker::GroupLags& groups, survey::CheckFacts&
   }
 }
 
-// Only for the topics of a group with a delay does the node work out what they inherit.
-void add_delayed_topics(const broker::CheckInputs& inputs, survey::CheckFacts& facts) {
-  for (const survey::GroupFacts& group : facts.groups) {
-    if (!facts.delays.contains(group.name)) continue;
-    for (const survey::GroupPosition& position : group.positions) {
-      const std::string& name = position.partition.topic.value();
-      config::Values& settings = facts.topics[name];
-      if (settings.contains("retention.ms") && settings.contains("cleanup.policy")) continue;
-      const config::TopicConfig topic = config::resolve_topic(
-          inputs.settings, inputs.image->configs(metadata::ResourceType::kTopic, name));
-      settings.try_emplace("retention.ms", std::to_string(topic.retention_time.count()));
-      settings.try_emplace("cleanup.policy", topic.cleanup_delete ? "delete" : "compact");
-    }
-  }
-}
-
 survey::Findings findings_of_node(const NodeMetrics& metrics) {
   const broker::CheckInputs& inputs = metrics.check_inputs;
   if (inputs.image == nullptr) return {};
@@ -109,7 +92,6 @@ survey::Findings findings_of_node(const NodeMetrics& metrics) {
   }
   add_settings_on_topics(*inputs.image, facts);
   add_coordinated_groups(metrics.groups, facts);
-  add_delayed_topics(inputs, facts);
   facts.residency.topics = inputs.residency;
   return survey::check_cluster(facts);
 }

@@ -48,10 +48,6 @@ struct JudgedNode {
   void set(const std::string& key, const std::string& value) {
     metrics.check_inputs.settings.file[key] = value;
   }
-  void delay_for_a_week() {
-    metrics.groups.lags[0].partition.topic = base::TopicName("t");
-    metrics.groups.lags[0].delay = std::chrono::days(7);
-  }
   [[nodiscard]] std::string page() const {
     MetricsText text;
     add_danger_metrics(text, metrics);
@@ -92,7 +88,6 @@ constexpr DangerCause kDangerCauses[] = {
            .value = "True"});
      }},
     {"group-lost-records", [](JudgedNode& n) { n.metrics.groups.lags[0].start = base::Offset(6); }},
-    {"share-delay-beyond-retention", [](JudgedNode& n) { n.delay_for_a_week(); }},
     {"open-listener",
      [](JudgedNode& n) {
        n.set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
@@ -128,13 +123,6 @@ TEST(DangerMetrics, AWarningIsNoDanger) {
   node.metrics.groups.members.clear();
   EXPECT_TRUE(node.dangers().empty()) << node.page();
   EXPECT_TRUE(node.page().contains("moldau_dangers{finding=\"open-listener\"} 0\n"));
-}
-
-TEST(DangerMetrics, ADelayWithinTheRetentionThatATopicInheritsIsNoDanger) {
-  JudgedNode node;
-  node.delay_for_a_week();
-  node.set("log.retention.hours", "169");
-  EXPECT_TRUE(node.dangers().empty()) << node.page();
 }
 
 TEST(DangerMetrics, ADiskFillsByItsShareAndNotByItsBytes) {

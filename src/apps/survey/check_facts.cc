@@ -8,6 +8,7 @@
 #include "client/settings_admin.h"
 #include "config/describe.h"
 #include "config/layers.h"
+#include "config/letter_keys.h"
 #include "config/link_settings.h"
 #include "config/share_settings.h"
 #include "metadata/mismatch.h"
@@ -324,6 +325,15 @@ rt::Task<client::ClientResult<void>> add_transactions(client::Cluster& cluster, 
   co_return {};
 }
 
+rt::Task<> add_default_letters(client::Cluster* cluster, CheckFacts* facts) {
+  for (const client::TopicInfo& topic : facts->cluster.visible_topics()) {
+    if (topic.name.view() != config::kDefaultLetterTopic) continue;
+    // The brokers create it with one partition. Without a leader that is a finding already.
+    const auto ranges = co_await client::Admin(*cluster).offsets(topic);
+    if (!ranges.empty() && ranges.front()) facts->default_letters = *ranges.front();
+  }
+}
+
 // Both lists need a response from every broker that is not fenced.
 rt::Task<client::ClientResult<void>> add_groups_and_transactions(client::Cluster& cluster,
                                                                  CheckFacts& facts) {
@@ -337,6 +347,7 @@ rt::Task<client::ClientResult<void>> add_groups_and_transactions(client::Cluster
                              some_of(silent));
     co_return {};
   }
+  co_await add_default_letters(&cluster, &facts);
   const auto groups = co_await add_groups(cluster, facts);
   if (!groups) facts.not_seen.push_back(groups.error().message);
   co_return co_await add_transactions(cluster, facts);

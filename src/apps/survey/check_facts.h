@@ -94,6 +94,7 @@ struct CheckFacts {
   std::vector<metadata::QuotaEntity> quotas{};
   metadata::NodeRacks controller_racks{};
   std::optional<wire::BalanceStatus> balancing{};  // nothing if no broker has told its health
+  client::OffsetRange default_letters{};           // of config::kDefaultLetterTopic
 };
 
 // Of all topics whose settings were seen, hidden ones too.

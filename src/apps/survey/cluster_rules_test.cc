@@ -397,35 +397,13 @@ TEST(ClusterRules, GroupsThatFallBehind) {
   EXPECT_EQ(check_cluster(facts)[0].gravity, Gravity::kDanger);
 }
 
-TEST(ClusterRules, ADelayThatReachesTheRetentionIsADanger) {
+TEST(ClusterRules, LettersInTheDefaultTopicAreAWarningUntilItIsTrimmed) {
   CheckFacts facts = sound_cluster();
-  facts.groups.push_back(reading_group());
-  facts.delays["billing"] = std::chrono::days(7);
-  ASSERT_EQ(rules_of(facts), Rules{"share-delay-beyond-retention"});
-  const Finding finding = check_cluster(facts)[0];
-  EXPECT_EQ(finding.gravity, Gravity::kDanger);
-  EXPECT_EQ(finding.where, "group billing");
-  EXPECT_EQ(finding.what, "moldau.share.delay.ms=604800000 (7d) reaches retention.ms of orders");
-}
-
-TEST(ClusterRules, ADelayIsNoDangerWhileTheRecordsStay) {
-  const config::Values keeping = {{"retention.ms", "604800001"},
-                                  {"cleanup.policy", "compact"},
-                                  {"moldau.retention.min.ms", "604800001"},
-                                  {"moldau.retention.holds", "audit"}};
-  CheckFacts facts = sound_cluster();
-  facts.groups.push_back(reading_group());
-  facts.delays["other"] = std::chrono::days(7);
+  facts.default_letters = {.earliest = base::Offset(2), .latest = base::Offset(5)};
+  ASSERT_EQ(rules_of(facts), Rules{"jobs-unfinished"});
+  EXPECT_EQ(check_cluster(facts)[0].what, "it has 3 dead letters");
+  facts.default_letters.earliest = facts.default_letters.latest;
   EXPECT_EQ(rules_of(facts), Rules());
-  facts.delays["billing"] = std::chrono::days(7);
-  for (const auto& [key, value] : keeping) {
-    CheckFacts changed = facts;
-    changed.topics["orders"][key] = value;
-    const bool protects = key.starts_with("moldau.retention.");
-    EXPECT_EQ(rules_of(changed), protects ? Rules{"retention-held"} : Rules()) << key;
-  }
-  facts.topics["orders"]["retention.ms"] = "-1";
-  EXPECT_EQ(rules_of(facts), Rules{"endless-retention"});
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "config/letter_keys.h"
 #include "metadata/rack_rules.h"
 #include "survey/cluster_rules.h"
 #include "survey/protection_text.h"
@@ -279,37 +280,20 @@ void endless_topics(const CheckFacts& facts, Findings& found) {
       deleting_fix(kLossAfterWeek, inherited_setting_fix(facts, kWeekOfRetention, unlimited)));
 }
 
-// After how many milliseconds the topic deletes a record for its age, if it does.
-std::optional<std::int64_t> time_kept(const CheckFacts& facts, const std::string& topic) {
-  if (!text_of_topic(facts, topic, "cleanup.policy").contains("delete")) return std::nullopt;
-  const std::int64_t kept =
-      config::protection_of(facts.topics.at(topic))
-          .retention_ms(number_of_topic(facts, topic, "retention.ms").value_or(-1));
-  return kept < 0 ? std::nullopt : std::optional(kept);
-}
-
-void delays_beyond_retention(const CheckFacts& facts, Findings& found) {
-  for (const GroupFacts& group : facts.groups) {
-    const auto delay = facts.delays.find(group.name);
-    if (delay == facts.delays.end()) continue;
-    std::set<std::string> topics;
-    for (const GroupPosition& position : group.positions) {
-      const auto kept = time_kept(facts, position.partition.topic.value());
-      if (kept && delay->second.count() >= *kept) topics.insert(position.partition.topic.value());
-    }
-    if (topics.empty()) continue;
-    const std::string key = "moldau.share.delay.ms";
-    found.push_back(
-        {.gravity = Gravity::kDanger,
-         .rule = "share-delay-beyond-retention",
-         .where = "group " + group.name,
-         .what = key + "=" + explained_value(key, std::to_string(delay->second.count())) +
-                 " reaches retention.ms of " + some_of({topics.begin(), topics.end()}),
-         .why = "Retention may delete the records before the group gets them.",
-         .fix =
-             "shorten the delay, or keep records for longer than that: moldau config set topic " +
-             *topics.begin() + " retention.ms=TIME"});
-  }
+void unfinished_jobs(const CheckFacts& facts, Findings& found) {
+  if (facts.default_letters.latest <= facts.default_letters.earliest) return;
+  const std::string topic(config::kDefaultLetterTopic);
+  const auto count =
+      static_cast<std::size_t>(facts.default_letters.latest - facts.default_letters.earliest);
+  found.push_back({.gravity = Gravity::kWarning,
+                   .rule = "jobs-unfinished",
+                   .where = "topic " + topic,
+                   .what = "it has " + base::counted(count, "dead letter"),
+                   .why = "Records have reached a share group's delivery limit, or were deleted "
+                          "before the group had finished them.",
+                   .fix = "see which, and trim the topic when you have handled them: moldau "
+                          "consume " +
+                          topic + " --from-beginning --exit --headers"});
 }
 
 void protected_topics(const CheckFacts& facts, Findings& found) {
@@ -431,7 +415,7 @@ constexpr TopicRule kTopicRules[] = {partitions_without_leader,
                                      copies_of_topics,
                                      unclean_topics,
                                      endless_topics,
-                                     delays_beyond_retention,
+                                     unfinished_jobs,
                                      protected_topics,
                                      topics_behind_acls,
                                      leaders_astray,
