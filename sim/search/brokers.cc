@@ -32,16 +32,6 @@ links::LinkSpec link_from(Cluster source) {
           .settings = {{std::string(key::kId), "1"}, {std::string(key::kMode), "mirror"}}};
 }
 
-links::LinkSpec created_link(const Images::Entry& own, const Images::Entry& source) {
-  links::LinkSpec link = link_from(source.cluster);
-  if (!own.topic || !source.topic) return link;
-  const auto order = links::order_to_follow(
-      links::PromotionHistory::of(own.topic->id(), own.topic->stored(), ""),
-      links::PromotionHistory::of(source.topic->id(), source.topic->stored(), ""));
-  if (order) link.settings.emplace(*order, kTopic);
-  return link;
-}
-
 links::Situation situation_of(const Images::Entry& entry, const links::Reports& reports,
                               std::uint8_t time = 0) {
   return {.image = &entry.image,
@@ -264,15 +254,12 @@ ImageId Brokers::command(Command command, ImageId own, ImageId other) {
   if (command.kind == LinkCommand::kSwitchover && !may_switch_over(own, other)) return own;
   const Cluster named = at(other).cluster;
   const auto kind = static_cast<std::uint32_t>(command.kind);
-  const bool looks = command.kind == LinkCommand::kCreate && !has_link(own, named);
-  return commanded_.get({own, named, kind, command.takes_over, looks ? other : 0}, [&] {
+  return commanded_.get({own, named, kind, command.takes_over}, [&] {
     const wire::ManageLinkRequest request{.command = std::to_underlying(command.kind),
                                           .name = name_of(named),
                                           .topics = {topic_name()},
                                           .takes_over = command.takes_over};
-    auto intent = linker::plan_command(at(own).image, request,
-                                       looks ? created_link(at(own), at(other)) : link_from(named),
-                                       {.id = "1"}, {});
+    auto intent = linker::plan_command(at(own).image, request, link_from(named), {.id = "1"}, {});
     return intent ? images_->store(own, std::move(intent->changes)) : own;
   });
 }

@@ -81,7 +81,7 @@ class Brokers {
   std::vector<wire::VisitSourceRequest::Topic> visits_;
   Memo<Numbers, VisitId> asked_;
   Memo<Numbers, ImageId> received_;
-  Memo<std::array<std::uint32_t, 5>, ImageId> commanded_;
+  Memo<std::array<std::uint32_t, 4>, ImageId> commanded_;
   Memo<Numbers, bool> checked_;
   Memo<Numbers, Site> transited_;
   Memo<Pair, ChangesId> planned_;

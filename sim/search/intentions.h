@@ -43,9 +43,9 @@ struct Intentions {
       if (terms[i].writer == cluster) retired |= static_cast<std::uint8_t>(1 << i);
     }
   }
-  // The rehearsals below `end` that the term comes from become real.
-  void take_over(TermNumber term, TermNumber end) {
-    for (TermNumber i = 0; i < end; ++i) {
+  // The rehearsals that the term comes from become real.
+  void take_over(TermNumber term) {
+    for (TermNumber i = 0; i < count; ++i) {
       if (comes_from(term, i) && terms[i].purpose == Purpose::kRehearsal)
         terms[i].purpose = Purpose::kReal;
     }

@@ -184,10 +184,6 @@ bool Moves::deliver(State& state, const Delayed& request) {
     check(invariant::kRevoked, attempt == 0 || attempt > revoked);
   }
   if (!steps) return true;
-  if (after->state() == LinkState::kSaving && request.to == state.meant.writer()) {
-    // A link that is created to a promoted copy orders the writer to follow that copy.
-    state.meant.take_over(request.source_term, state.linked[request.to]);
-  }
   if (after->state() == LinkState::kSaving || (fenced != nullptr && attempt == 0)) {
     check(invariant::kWriter,
           request.to != state.meant.writer() || state.meant.has_revoked_rival());
@@ -248,10 +244,7 @@ void Moves::command(State& state, const Move& move) {
   if (std::exchange(image, next) == next) return;
   Memory& memory = state.memories[move.at];
   if (given.takes_over) {
-    state.meant.take_over(memory.term, state.meant.count);
-  } else if (given.kind == LinkCommand::kCreate) {
-    state.linked[move.at] =
-        std::max<TermNumber>(state.linked[move.at], state.memories[move.other].term + 1);
+    state.meant.take_over(memory.term);
   } else if (given.kind == LinkCommand::kFailover && !brokers_.has_link(image, move.other)) {
     memory.purpose = Purpose::kRehearsal;
   } else if (given.kind == LinkCommand::kUndelete) {

@@ -47,8 +47,7 @@ struct State {
   ByCluster<Memory> memories{};
   Budget left;
   Intentions meant;
-  ByCluster<TermNumber> linked{};  // behind the last term that the source of a new link has had
-  std::uint16_t padding = 0;       // states are hashed as bytes
+  std::uint8_t padding = 0;  // states are hashed as bytes
 
   friend bool operator==(const State&, const State&) = default;
 };

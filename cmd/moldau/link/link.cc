@@ -126,12 +126,6 @@ rt::Task<int> create_link(client::Cluster* cluster, const LinkOptions* options) 
   }
   const auto created = co_await client::manage_link(cluster, std::move(*request));
   if (!created) co_return failed(created.error());
-  for (const base::TopicName& topic : *created) {
-    print_error("the source has a promoted copy of topic " + topic.value() +
-                ", and this link follows it. The topic takes no writes here, and its records that "
-                "the copy lacks move to " +
-                topic.value() + ".diverged-N.");
-  }
   const base::Instant deadline = cluster->loop().now() + kFirstRoundTime;
   for (;;) {
     const auto link = co_await describe_one_link(cluster, options->name, false);
@@ -391,6 +385,8 @@ void add_link_resumptions(CLI::App& link, Action& action) {
       "Example:\n  moldau link rejoin from-eu --topic orders");
   rejoin.takes_name();
   rejoin.takes_topics();
+  rejoin.command->add_flag("--accept-loss", rejoin.options->accepts_loss,
+                           "Go on in spite of the loss that a refusal has named");
 }
 
 void add_link_promotions(CLI::App& link, Action& action) {
@@ -408,8 +404,13 @@ void add_link_promotions(CLI::App& link, Action& action) {
       ->add_flag("--dry-run", switchover.options->dry_run,
                  "Only look: what stands against it, and what it would leave out")
       ->excludes(cancel);
+  switchover.command
+      ->add_flag("--accept-loss", switchover.options->accepts_loss,
+                 "Go on without the topics, records, groups or state that a refusal has named")
+      ->excludes(cancel);
   switchover.command->footer(
-      "Moldau as a source is fenced. Stop the producers of Apache Kafka first.\n\n"
+      "Moldau as a source is fenced. Stop the producers of Apache Kafka first. The command is "
+      "refused if it would leave anything out.\n\n"
       "Example:\n  moldau link switchover from-kafka --topic orders");
   switchover.command->callback([options = switchover.options, &action] {
     action = [options] { return with_cluster(*options, &switch_over); };
@@ -426,6 +427,8 @@ void add_link_promotions(CLI::App& link, Action& action) {
       "Keep all that was copied, and do not go back to the cut; transactions may be torn");
   failover.command->add_flag("--take-over", failover.options->takes_over,
                              "Replace the source as the writer although the link is deleted");
+  failover.command->add_flag("--accept-loss", failover.options->accepts_loss,
+                             "Exit with 0 although more is missing than the link's lag");
   failover.takes_wait("Seconds to wait for the failover");
 
   const LinkSubcommand rehearsal = add_link_command(
@@ -445,6 +448,7 @@ void add_link_promotions(CLI::App& link, Action& action) {
 wire::ManageLinkRequest LinkOptions::request(wire::LinkCommand command) const {
   wire::ManageLinkRequest asked = client::link_request(command, name);
   for (const std::string& topic : topics) asked.topics.emplace_back(topic);
+  asked.accepts_loss = accepts_loss;
   return asked;
 }
 

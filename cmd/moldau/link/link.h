@@ -22,6 +22,7 @@ struct LinkOptions {
   bool skips_gap = false;
   bool dry_run = false;
   bool takes_over = false;
+  bool accepts_loss = false;
   double wait_seconds = 60;
 
   // Of create and alter.

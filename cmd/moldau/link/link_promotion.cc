@@ -27,7 +27,8 @@ constexpr std::string_view kApplicationsPointer =
 client::PromotionOrder order_of(const LinkOptions& options) {
   client::PromotionOrder order{.link = options.name,
                                .wait = std::chrono::duration_cast<base::Duration>(
-                                   std::chrono::duration<double>(options.wait_seconds))};
+                                   std::chrono::duration<double>(options.wait_seconds)),
+                               .accepts_loss = options.accepts_loss};
   for (const std::string& topic : options.topics) order.topics.emplace_back(topic);
   return order;
 }
@@ -63,28 +64,30 @@ boost::json::object with_remarks(boost::json::object document, const Claims& cla
   document["groups_left_out"] = remarks_document(claims.groups_left_out);
   document["doubts"] = remarks_document(claims.doubts);
   document["state_left_out"] = remarks_document(claims.state_left_out);
+  document["losses"] = boost::json::value_from(claims.losses);
   return document;
 }
 
-// On stderr, also with --json: a script that does not read these fields must not hide them.
-template <class Claims>
-void warn_of_remarks(const Claims& claims) {
-  for (const client::TopicRemark& one : claims.topics_left_out) {
-    print_error("topic " + one.topic.value() + " is left out. " + one.reason);
-  }
-  for (const client::TopicRemark& one : claims.doubts) {
-    print_error("topic " + one.topic.value() + " may lack records of the source. " + one.reason);
-  }
-  for (const client::GroupRemark& one : claims.groups_left_out) {
-    print_error(one.group ? "group " + one.group->value() + " keeps its own offsets of topic " +
-                                one.topic.value() + ". " + one.reason
-                          : "topic " + one.topic.value() + ": " + one.reason);
-  }
+void warn_of(const TopicRemarks& remarks, std::string_view between = ": ") {
   std::set<std::string_view> said;
-  for (const client::TopicRemark& one : claims.state_left_out) {
-    if (said.insert(one.reason).second)
-      print_error("topic " + one.topic.value() + ": " + one.reason);
+  for (const client::TopicRemark& one : remarks) {
+    if (between != ": " || said.insert(one.reason).second)
+      print_error("topic " + one.topic.value() + std::string(between) + one.reason);
   }
+}
+
+// Prints them on stderr, also with --json. Reports whether the command may exit with 0.
+bool accepts(const LinkOptions& options, const std::vector<std::string>& losses) {
+  for (const std::string& loss : losses) print_error(loss);
+  return losses.empty() || options.accepts_loss;
+}
+
+int exit_after_promotion(const LinkOptions& options, const std::vector<std::string>& losses) {
+  if (accepts(options, losses)) return kExitDone;
+  print_error("the topics are written here now, but not whole: " +
+              base::counted(losses.size(), "loss is", "losses are") +
+              " named above. Repair that, or accept it with --accept-loss.");
+  return kExitFailed;
 }
 
 void print_unread(const std::vector<base::TopicName>& topics, const std::string& advice) {
@@ -101,7 +104,8 @@ std::string some_topics(const std::vector<base::TopicName>& topics) {
 }
 
 template <class Claims>
-void warn_of_deletions(const Claims& claims) {
+void warn_of_differences(const Claims& claims) {
+  warn_of(claims.notes);
   if (!claims.topics_deleted.empty()) {
     print_error("the source has deleted " + some_topics(claims.topics_deleted) +
                 ". The switchover leaves each such mirror read-only: delete it with moldau topic "
@@ -110,8 +114,8 @@ void warn_of_deletions(const Claims& claims) {
   if (claims.topics_untrimmed.empty()) return;
   print_error(
       "the source has deleted old records of " + some_topics(claims.topics_untrimmed) +
-      " that stay here, since this cluster may keep or read them on purpose. If consumers must not "
-      "get them, use moldau topic trim, which a topic with a hold or a minimum refuses.");
+      ", and they stay here. The groups continue behind them. If no consumer may get them, use "
+      "moldau topic trim.");
 }
 
 using LinkAccess = decltype(wire::DescribeLinksResponse::Link::access);
@@ -161,7 +165,7 @@ std::string fence_may_stand(const client::CancelClaims& claims) {
 rt::Task<int> show_switchover_look(client::Cluster* cluster, const LinkOptions* options) {
   const auto look = co_await client::look_at_switchover(cluster, order_of(*options));
   if (!look) co_return failed(look.error());
-  const bool possible = look->obstacles.empty();
+  const bool possible = accepts(*options, look->losses) && look->obstacles.empty();
   const std::optional<std::int64_t> lag = look->lag_records;
   if (options->client.json) {
     boost::json::object document{{"link", options->name},
@@ -170,7 +174,7 @@ rt::Task<int> show_switchover_look(client::Cluster* cluster, const LinkOptions* 
                                  {"lag_records", nullptr},
                                  {"topics_unread", names_document(look->topics_unread)},
                                  {"topics_deleted", names_document(look->topics_deleted)},
-                                 {"topics_trimmed", names_document(look->topics_trimmed)},
+                                 {"notes", remarks_document(look->notes)},
                                  {"topics_untrimmed", names_document(look->topics_untrimmed)},
                                  {"waits", remarks_document(look->waits)},
                                  {"obstacles", remarks_document(look->obstacles)}};
@@ -185,19 +189,14 @@ rt::Task<int> show_switchover_look(client::Cluster* cluster, const LinkOptions* 
                     : "not known")
             << ". Nothing has changed.\n";
   print_unread(look->topics_unread, "To read them, run: moldau link verify " + options->name);
-  for (const client::TopicRemark& one : look->obstacles) {
-    print_error("topic " + one.topic.value() + " cannot go. " + one.reason);
-  }
+  warn_of(look->obstacles, " cannot go. ");
   for (const client::TopicRemark& one : look->waits) {
     print_error("it would wait" + (one.topic.empty() ? "" : " for topic " + one.topic.value()) +
                 ", while the source takes no writes. " + one.reason);
   }
-  if (!look->topics_trimmed.empty()) {
-    std::cout << "It would delete here the old records that the source has deleted from "
-              << some_topics(look->topics_trimmed) << ". To keep them, use moldau topic fork.\n";
-  }
-  warn_of_deletions(*look);
-  warn_of_remarks(*look);
+  if (!look->losses.empty() && !options->accepts_loss)
+    print_error("repair each loss above, or accept them with --accept-loss.");
+  warn_of_differences(*look);
   if (possible) warn_of_access(*options, co_await access_of_link(cluster, options->name));
   co_return possible ? kExitDone : kExitFailed;
 }
@@ -213,14 +212,14 @@ rt::Task<int> cancel_running_switchover(client::Cluster* cluster, const LinkOpti
               << " again"
               << (claims->source_takes_writes() ? ", and the source takes writes again.\n" : ".\n");
   }
-  if (!claims->unconfirmed.empty()) print_error(fence_may_stand(*claims));
-  co_return kExitDone;
+  if (claims->unconfirmed.empty()) co_return kExitDone;
+  print_error(fence_may_stand(*claims));
+  co_return kExitFailed;
 }
 
 const char* switched_records_text(const client::SwitchoverClaims& claims) {
   const bool has_all = (claims.offsets_carried || claims.copies_no_groups) &&
-                       claims.groups_left_out.empty() && claims.state_left_out.empty() &&
-                       claims.topics_unread.empty();
+                       claims.losses.empty() && claims.topics_unread.empty();
   if (claims.nothing_lost) return has_all ? "Nothing was lost. " : "All records were copied. ";
   if (!claims.doubts.empty()) return "";
   return claims.looked ? "All their records were copied, but other topics are left out. "
@@ -246,7 +245,7 @@ void print_switched(const LinkOptions& options, const client::SwitchoverClaims& 
                                     {"nothing_lost", claims.nothing_lost},
                                     {"topics_unread", names_document(claims.topics_unread)},
                                     {"topics_deleted", names_document(claims.topics_deleted)},
-                                    {"topics_trimmed", names_document(claims.topics_trimmed)},
+                                    {"notes", remarks_document(claims.notes)},
                                     {"topics_untrimmed", names_document(claims.topics_untrimmed)},
                                     {"offsets_carried", claims.offsets_carried}},
                                    claims));
@@ -257,10 +256,6 @@ void print_switched(const LinkOptions& options, const client::SwitchoverClaims& 
                "this cluster.\n";
   print_unread(claims.topics_unread,
                "Keep the source's topics until moldau link verify has passed on the way back.");
-  if (!claims.topics_trimmed.empty()) {
-    std::cout << "The source had deleted old records of " << some_topics(claims.topics_trimmed)
-              << ", which a switchover deletes here too.\n";
-  }
   if (claims.copies_no_groups) {
     std::cout << "The link copies no offsets of groups.\n";
   } else if (!claims.offsets_carried) {
@@ -379,10 +374,10 @@ rt::Task<int> switch_over(client::Cluster* cluster, const LinkOptions* options,
     co_return kExitFailed;
   }
   print_switched(*options, *claims);
-  warn_of_deletions(*claims);
-  warn_of_remarks(*claims);
+  warn_of_differences(*claims);
   warn_of_access(*options, co_await access_of_link(cluster, options->name));
-  co_return claims->outcome == PromotionOutcome::kDone ? kExitDone : kExitFailed;
+  const int status = exit_after_promotion(*options, claims->losses);
+  co_return claims->outcome == PromotionOutcome::kDone ? status : kExitFailed;
 }
 
 rt::Task<int> fail_over(client::Cluster* cluster, const LinkOptions* options) {
@@ -406,7 +401,14 @@ rt::Task<int> fail_over(client::Cluster* cluster, const LinkOptions* options) {
     co_return promotion_goes_on(*options, claims->trouble);
   }
   print_failed_over(*options, *claims);
-  warn_of_remarks(*claims);
+  warn_of(claims->topics_left_out, " is left out. ");
+  warn_of(claims->doubts, " may lack records of the source. ");
+  for (const client::GroupRemark& one : claims->groups_left_out) {
+    if (!one.group) continue;
+    print_error("group " + one.group->value() + " keeps its own offsets of topic " +
+                one.topic.value() + ". " + one.reason);
+  }
+  warn_of(claims->state_left_out);
   const LinkAccess access = co_await access_of_link(cluster, options->name);
   warn_of_access(*options, access);
   if (!access.empty()) {
@@ -414,7 +416,7 @@ rt::Task<int> fail_over(client::Cluster* cluster, const LinkOptions* options) {
         "an ACL or a password that the source has revoked since it was last heard of still holds "
         "here. Revoke it here too.");
   }
-  co_return kExitDone;
+  co_return exit_after_promotion(*options, claims->losses);
 }
 
 }  // namespace moldau::cmd

@@ -97,7 +97,8 @@ void print_skipped(const StoppedTopic& topic) {
   for (const auto& skip : topic.skipped) {
     std::cout << name << ": the link has skipped "
               << (skip.compacted ? "what compaction had removed from " : "") << range_text(skip)
-              << " (found at " << iso_time(skip.time) << ").\n";
+              << (skip.passed ? ", as expired or purged" : "") << " (found at "
+              << iso_time(skip.time) << ").\n";
   }
 }
 

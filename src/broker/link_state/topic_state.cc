@@ -29,7 +29,6 @@ void for_each_field(Row row, States&... states) {
   row(texts::kNotesFromKey, states.mirror.notes_from...);
   row(texts::kOwnSettingsKey, states.mirror.own_settings...);
   row(texts::kKeptSettingsKey, states.mirror.kept_settings...);
-  row(texts::kKeptAtKey, states.mirror.kept_at...);
   row(texts::kDefaultsKey, states.mirror.defaults...);
   row(texts::kTombstonesKey, states.mirror.tombstones_ms...);
   row(texts::kBeganKey, states.began...);
@@ -45,7 +44,6 @@ void for_each_field(Row row, States&... states) {
   row(config::kRewoundEpochKey, states.history.rewound_epoch...);
   row(config::kTermEpochsKey, states.history.term_epochs...);
   row(texts::kPromotionKey, states.history.promotion...);
-  row(texts::kLogStartsKey, states.history.log_starts...);
   row(texts::kTrimKey, states.history.trim...);
   row(texts::kCommittersKey, states.history.committers...);
   row(texts::kTailPrefix, states.history.tails...);

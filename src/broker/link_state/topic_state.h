@@ -308,9 +308,6 @@ struct MirrorState {
   // The keys of the settings that the topic kept when it got a new source; see keep_settings() in
   // links/settings_plan.h.
   std::vector<std::string> kept_settings;
-  // The TopicState::step at which the mirror was last seen to keep a retention of its own for that
-  // reason; 0 if it has not since its last promotion.
-  std::int64_t kept_at = 0;
   // The settings that a link has stored only because they were defaults of another cluster. An
   // entry is "KEY=VALUE@CLUSTER-ID", with '+' for each comma of the value. It counts only while the
   // topic has that value. After a leading '-', the topic has it by this cluster's equal default.
@@ -354,9 +351,6 @@ struct HistoryState {
   // the new leader epochs: see epoch_plan.h.
   std::string term_epochs;
   std::optional<Promotion> promotion;
-  // The log start offsets at the last promotion, and the id of the Term that it ended. They count
-  // only while that id equals `parent`.
-  Inherited log_starts;
   // The number of open transactions that the last promotion aborted.
   std::optional<std::int64_t> aborted;
   // The progress or result of the last promotion's truncation to a cut.

@@ -27,7 +27,7 @@ class LinkPolicy {
     return std::nullopt;
   }
   // Returns the ConfigRecords that the link feature wants stored together with `records`, which
-  // delete topics, or set a cleanup policy or a retention. `image` does not have them yet.
+  // delete topics, change a link, or set a cleanup policy. `image` does not have them yet.
   [[nodiscard]] virtual Notes notes_for(const metadata::Image& /*image*/,
                                         const config::Layers& /*layers*/,
                                         std::span<const metadata::Record> /*records*/) const {

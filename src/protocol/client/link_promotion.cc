@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "client/link_admin.h"
 #include "rt/sleep.h"
+#include "wire/link_remarks.h"
 #include "wire/link_stops.h"
 
 namespace moldau::client {
@@ -28,6 +29,7 @@ constexpr base::Duration kConfirmationTimeMax = std::chrono::seconds(10);
 constexpr base::Duration kNextCutWaitMax = std::chrono::seconds(3);
 // Looks for which a halt has to last: the manager's notes are a round old.
 constexpr int kLooksUntilBelieved = 15;
+constexpr std::size_t kRangesNamedMax = 5;
 
 Steps steps_of(const wire::ManageLinkResponse& response) {
   Steps steps;
@@ -226,7 +228,8 @@ std::vector<TopicRemark> noted_as_left_out(const ToldLink& link, const Steps& st
   std::vector<TopicRemark> remarks;
   for (const ToldTopic& topic : link.topics) {
     const bool written_here = topic.state == link_word::kStandby && topic.problem.empty();
-    if (steps.contains(topic.name) || written_here) continue;
+    if (steps.contains(topic.name) || written_here || wire::link_remark::is_leftover(topic.problem))
+      continue;
     remarks.push_back({.topic = topic.name,
                        .reason = "It is " + topic.state + "." +
                                  (topic.problem.empty() ? "" : " " + topic.problem)});
@@ -234,18 +237,19 @@ std::vector<TopicRemark> noted_as_left_out(const ToldLink& link, const Steps& st
   return remarks;
 }
 
-void add_skipped_ranges(const ToldTopic& topic, std::vector<TopicRemark>& doubts) {
-  std::string ranges;
-  for (const auto& range : topic.skipped) {
-    base::append_listed(
-        ranges, fmt::format("{}offsets {} to {} of partition {}",
-                            range.compacted ? "tombstones among " : "", range.from_offset.value(),
-                            range.end_offset.value() - 1, range.partition.value()));
-  }
+using Skipped = wire::DescribeLinksResponse::Skipped;
+
+void add_skipped_ranges(const ToldTopic& topic, const std::vector<Skipped>& skipped,
+                        std::vector<TopicRemark>& doubts) {
+  if (skipped.empty()) return;
+  std::string ranges = base::join_some(skipped, kRangesNamedMax, [](const Skipped& range) {
+    return fmt::format("{}offsets {} to {} of partition {}",
+                       range.compacted ? "tombstones among " : "", range.from_offset.value(),
+                       range.end_offset.value() - 1, range.partition.value());
+  });
   if (topic.earlier_skips > 0) {
     ranges += ", and " + base::counted(topic.earlier_skips, "earlier range");
   }
-  if (ranges.empty()) return;
   doubts.push_back(
       {.topic = topic.name,
        .reason = "The link has skipped " + ranges + ". Keep the source's topic if it has them."});
@@ -259,28 +263,91 @@ void add_damage(const ToldTopic& topic, std::vector<TopicRemark>& doubts) {
                               "the source's topic, which may still have them."});
 }
 
-void claim_switched(const ToldTopic& topic, const ToldTopic* before, SwitchoverClaims& claims) {
-  claims.promoted.push_back(promoted_topic(topic, before));
-  add_groups_left(topic, claims.groups_left_out);
-  add_skipped_ranges(topic, claims.doubts);
+// `before` is the topic as it was before the check `checked`, and may be null.
+void add_doubts(const ToldTopic& topic, const ToldTopic* before,
+                const wire::ManageLinkResponse& checked, std::vector<TopicRemark>& doubts) {
+  const bool is_judged = before != nullptr && std::ranges::count(checked.judged, topic.name) > 0;
+  std::vector<Skipped> skipped = topic.skipped;
+  std::erase_if(skipped, [&](const Skipped& range) {
+    return range.passed || (is_judged && std::ranges::count(before->skipped, range) > 0);
+  });
+  add_skipped_ranges(topic, skipped, doubts);
   // Release 0.8.0 did not store the damage with a promotion.
-  add_damage(before != nullptr && topic.damaged_partition.value() < 0 ? *before : topic,
-             claims.doubts);
+  add_damage(before != nullptr && topic.damaged_partition.value() < 0 ? *before : topic, doubts);
   const auto doubt = [&](std::string reason) {
-    claims.doubts.push_back({.topic = topic.name, .reason = std::move(reason)});
+    doubts.push_back({.topic = topic.name, .reason = std::move(reason)});
   };
   if (topic.late_records > 0) doubt(topic.problem);
-  if (!topic.saw_all_groups) claims.offsets_carried = false;
-  if (was_promoted_by(topic, LinkCommand::kSwitchover)) return;
-  claims.offsets_carried = false;
-  if (!was_promoted_by(topic, LinkCommand::kFailover)) {
-    doubt("Its promotion has not noted what it checked.");
+  if (topic.state != link_word::kPromoted || was_promoted_by(topic, LinkCommand::kSwitchover))
     return;
-  }
-  doubt("A failover has promoted it, without the records that were not copied yet.");
-  if (claims.promoted.back().earlier) return;
+  doubt(was_promoted_by(topic, LinkCommand::kFailover)
+            ? "A failover has promoted it, without the records that were not copied yet."
+            : "Its promotion has not noted what it checked.");
+}
+
+void claim_switched(const ToldTopic& topic, const ToldTopic* before, SwitchoverClaims& claims) {
+  claims.promoted.push_back(promoted_topic(topic, before));
+  if (!topic.saw_all_groups || !was_promoted_by(topic, LinkCommand::kSwitchover))
+    claims.offsets_carried = false;
+  if (!was_promoted_by(topic, LinkCommand::kFailover) || claims.promoted.back().earlier) return;
   claims.outcome = PromotionOutcome::kOvertaken;
   claims.trouble = "a failover has promoted topic " + topic.name.value() + " meanwhile.";
+}
+
+std::string left_out_text(const TopicRemark& one) {
+  return "Topic " + one.topic.value() + " is left out. " + one.reason;
+}
+
+std::string group_text(const GroupRemark& one) {
+  return one.group ? "Group " + one.group->value() + " keeps its own offsets of topic " +
+                         one.topic.value() + ". " + one.reason
+                   : "Topic " + one.topic.value() + ": " + one.reason;
+}
+
+void add_revoked(const ToldLink& link, std::vector<std::string>& losses) {
+  for (const auto& access : link.access) {
+    for (const std::string& conflict : access.revoked) {
+      losses.push_back("This cluster allows what the source does not: " + conflict +
+                       ". Make the same change here.");
+    }
+  }
+}
+
+// Fills in what a look and the claims of a switchover share, after `topics_left_out`.
+template <class Claims>
+void add_findings(const wire::ManageLinkResponse& checked, const ToldLink& before,
+                  const ToldLink& link, Claims& claims) {
+  const Steps steps = steps_of(checked);
+  const ToldTopics earlier = topics_by_name(before);
+  claims.topics_unread = topics_unread_by(checked);
+  claims.topics_deleted = checked.deleted;
+  claims.topics_untrimmed = checked.untrimmed;
+  claims.doubts = remarks_of(checked.doubts);
+  for (const ToldTopic& topic : link.topics) {
+    if (!steps.contains(topic.name)) continue;
+    add_groups_left(topic, claims.groups_left_out);
+    if (std::ranges::count(claims.doubts, topic.name, &TopicRemark::topic) == 0)
+      add_doubts(topic, told_since(earlier, topic.name, -1), checked, claims.doubts);
+  }
+  std::erase_if(claims.groups_left_out,
+                [](const GroupRemark& one) { return wire::link_remark::is_harmless(one.reason); });
+  for (TopicRemark& one : state_left_by(link, steps)) {
+    (wire::link_remark::is_harmless(one.reason) ? claims.notes : claims.state_left_out)
+        .push_back(std::move(one));
+  }
+  std::vector<std::string>& losses = claims.losses;
+  for (const TopicRemark& one : claims.topics_left_out) losses.push_back(left_out_text(one));
+  for (const TopicRemark& one : claims.doubts) {
+    losses.push_back("Topic " + one.topic.value() + " may lack records of the source. " +
+                     one.reason);
+  }
+  add_revoked(link, losses);
+  for (const GroupRemark& one : claims.groups_left_out) losses.push_back(group_text(one));
+  std::set<std::string_view> said;
+  for (const TopicRemark& one : claims.state_left_out) {
+    if (said.insert(one.reason).second)
+      losses.push_back("Topic " + one.topic.value() + ": " + one.reason);
+  }
 }
 
 // The source of a stopped topic may have other records at the same offsets, unless it is a gap.
@@ -347,7 +414,7 @@ FailedOverTopic failed_over_topic(const ToldTopic& topic, const ToldTopic* befor
 void claim_failed_over(const ToldTopic& topic, const ToldTopic* before, FailoverClaims& claims) {
   claims.promoted.push_back(failed_over_topic(topic, before));
   add_groups_left(topic, claims.groups_left_out);
-  add_skipped_ranges(topic, claims.doubts);
+  add_skipped_ranges(topic, topic.skipped, claims.doubts);
   if (before == nullptr) return;
   add_damage(*before, claims.doubts);
   const auto doubt = [&](std::string reason) {
@@ -382,6 +449,27 @@ void add_cut_remarks(const ToldLink& before, FailoverClaims& claims) {
   }
 }
 
+// A failover always lacks what was on its way. These are the losses that its lag does not explain.
+void add_losses(const ToldLink& before, bool latest, FailoverClaims& claims) {
+  const ToldTopics topics = topics_by_name(before);
+  for (const TopicRemark& one : claims.topics_left_out) {
+    if (topics.at(one.topic)->state == link_word::kRefused)
+      claims.losses.push_back(left_out_text(one));
+  }
+  add_revoked(before, claims.losses);
+  for (const GroupRemark& one : claims.groups_left_out) {
+    if (!one.group) claims.losses.push_back(group_text(one));
+  }
+  if (latest || std::ranges::none_of(claims.promoted, &FailedOverTopic::at_cut)) return;
+  for (const FailedOverTopic& failed : claims.promoted) {
+    const ToldTopic* was = told_since(topics, failed.topic.name, -1);
+    if (was == nullptr || failed.topic.earlier || was->at_cut || was->cut_doubts.empty()) continue;
+    claims.losses.push_back("Topic " + was->name.value() +
+                            " has ended at an older cut than the others, so transactions can be "
+                            "torn.");
+  }
+}
+
 }  // namespace
 
 std::int64_t FailedOverTopic::lost_records() const {
@@ -390,38 +478,35 @@ std::int64_t FailedOverTopic::lost_records() const {
   return sum;
 }
 
-rt::Task<ClientResult<SwitchoverLook>> look_at_switchover(Cluster* cluster, PromotionOrder order) {
-  const auto checked = co_await command_link(
-      cluster, link_request(LinkCommand::kCheckSwitchover, order.link, order.topics));
-  if (!checked) co_return std::unexpected(checked.error());
-  SwitchoverLook look{.topics = checked->topics,
-                      .obstacles = remarks_of(checked->obstacles),
-                      .topics_left_out = remarks_of(checked->topics_left_out),
-                      .waits = remarks_of(checked->waits),
-                      .topics_deleted = checked->deleted,
-                      .topics_trimmed = checked->trimmed,
-                      .topics_untrimmed = checked->untrimmed,
+SwitchoverLook switchover_look(const wire::ManageLinkResponse& checked, const ToldLink& link) {
+  SwitchoverLook look{.topics = checked.topics,
+                      .obstacles = remarks_of(checked.obstacles),
+                      .topics_left_out = remarks_of(checked.topics_left_out),
+                      .waits = remarks_of(checked.waits),
                       .lag_records = 0};
-  const Steps steps = steps_of(*checked);
-  const ToldLink link = CO_TRY(co_await describe_one_link(cluster, order.link, true));
+  add_findings(checked, link, link, look);
+  const Steps steps = steps_of(checked);
   for (const ToldTopic& topic : link.topics) {
     if (!steps.contains(topic.name) || topic.state == link_word::kPromoted) continue;
-    add_groups_left(topic, look.groups_left_out);
-    add_skipped_ranges(topic, look.doubts);
-    add_damage(topic, look.doubts);
     if (topic.lag_records < 0) look.lag_records.reset();
     if (look.lag_records) *look.lag_records += topic.lag_records;
   }
-  look.state_left_out = state_left_by(link, steps);
-  look.topics_unread = topics_unread_by(*checked);
-  co_return look;
+  return look;
+}
+
+rt::Task<ClientResult<SwitchoverLook>> look_at_switchover(Cluster* cluster, PromotionOrder order) {
+  const auto checked = CO_TRY(co_await command_link(
+      cluster, link_request(LinkCommand::kCheckSwitchover, order.link, order.topics)));
+  const ToldLink link = CO_TRY(co_await describe_one_link(cluster, order.link, true));
+  co_return switchover_look(checked, link);
 }
 
 rt::Task<ClientResult<SwitchoverClaims>> switch_over(Cluster* cluster, PromotionOrder order,
                                                      rt::StopToken interrupted) {
   const ToldLink before = CO_TRY(co_await describe_one_link(cluster, order.link, false));
-  const auto begun = CO_TRY(co_await command_link(
-      cluster, link_request(LinkCommand::kSwitchover, order.link, order.topics)));
+  auto request = link_request(LinkCommand::kSwitchover, order.link, order.topics);
+  request.accepts_loss = order.accepts_loss;
+  const auto begun = CO_TRY(co_await command_link(cluster, std::move(request)));
   const Steps steps = steps_of(begun);
   auto awaited = co_await await_promotion(cluster, &order, &steps, interrupted);
   SwitchoverClaims claims;
@@ -446,11 +531,7 @@ rt::Task<ClientResult<SwitchoverClaims>> switch_over(Cluster* cluster, Promotion
     if (!steps.contains(topic.name)) continue;
     claim_switched(topic, told_since(earlier, topic.name, -1), claims);
   }
-  claims.state_left_out = state_left_by(awaited->link, steps);
-  claims.topics_unread = topics_unread_by(begun);
-  claims.topics_deleted = begun.deleted;
-  claims.topics_trimmed = begun.trimmed;
-  claims.topics_untrimmed = begun.untrimmed;
+  add_findings(begun, before, awaited->link, claims);
   claims.nothing_lost = claims.looked && claims.doubts.empty() && claims.topics_left_out.empty();
   co_return claims;
 }
@@ -498,6 +579,7 @@ rt::Task<ClientResult<FailoverClaims>> fail_over(Cluster* cluster, PromotionOrde
     if (was != nullptr && !was->at_cut && !was->cut_doubts.empty()) age.reset();
   }
   if (!order.latest) add_cut_remarks(before, claims);
+  add_losses(before, order.latest, claims);
   co_return claims;
 }
 

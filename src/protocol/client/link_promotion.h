@@ -12,6 +12,8 @@
 #include <vector>
 
 #include "client/cluster.h"
+#include "wire/describe_links_response.h"
+#include "wire/manage_link_response.h"
 
 namespace moldau::client {
 
@@ -21,6 +23,7 @@ struct PromotionOrder {
   base::Duration wait = std::chrono::seconds(60);
   bool latest = false;      // a failover keeps all that was copied, and does not go back to the cut
   bool takes_over = false;  // a failover replaces the former writer although the link is deleted
+  bool accepts_loss = false;  // a switchover is not refused for its `losses`
 };
 
 struct TopicRemark {
@@ -41,15 +44,17 @@ struct SwitchoverLook {
   std::vector<TopicRemark> obstacles;
   std::vector<TopicRemark> topics_left_out;  // as in SwitchoverClaims
   std::vector<GroupRemark> groups_left_out;  // as of the link's last round
-  std::vector<TopicRemark> doubts;           // skipped ranges
+  std::vector<TopicRemark> doubts;           // as in SwitchoverClaims
   std::vector<TopicRemark> state_left_out;   // as in SwitchoverClaims
   std::vector<base::TopicName> topics_unread;
   // What it would wait for while the source is fenced, apart from the lag. A topic may be empty.
   std::vector<TopicRemark> waits;
   std::vector<base::TopicName> topics_deleted;    // as in SwitchoverClaims
-  std::vector<base::TopicName> topics_trimmed;    // as in SwitchoverClaims
   std::vector<base::TopicName> topics_untrimmed;  // as in SwitchoverClaims
   std::optional<std::int64_t> lag_records;
+  std::vector<TopicRemark> notes;  // as in SwitchoverClaims
+  // As in SwitchoverClaims. While there is one, a switchover is refused unless it accepts them.
+  std::vector<std::string> losses;
 };
 
 // The topic takes writes here, unless a later command has changed that.
@@ -89,7 +94,8 @@ struct SwitchoverClaims {
   // command began, that the link may see, and that is neither promoted nor written here already.
   std::vector<TopicRemark> topics_left_out;
   std::vector<GroupRemark> groups_left_out;
-  // Promoted topics that may lack records of the source: skipped ranges, damage, a failover.
+  // Promoted topics that may lack records of the source: damage, a failover, or a skipped range
+  // that not every group has passed.
   std::vector<TopicRemark> doubts;
   // What else differs from the source: groups that the link does not choose, settings of groups,
   // dead-letter topics, schema checks, retention.
@@ -98,9 +104,7 @@ struct SwitchoverClaims {
   std::vector<base::TopicName> topics_unread;
   // They stay mirrors, because the source has deleted their topics.
   std::vector<base::TopicName> topics_deleted;
-  // They had records that the source had deleted when the command began. The brokers were to
-  // delete those of the first list.
-  std::vector<base::TopicName> topics_trimmed;
+  // They keep records that the source had deleted when the command began.
   std::vector<base::TopicName> topics_untrimmed;
   // There is no doubt and no topic is left out. So each promoted topic has got every record that
   // its source held when it was fenced (Apache Kafka: when the link last looked), at the same
@@ -114,6 +118,11 @@ struct SwitchoverClaims {
   // The broker has looked at the source before it fenced. Else `topics_left_out` has only those
   // that the link had noticed, and `nothing_lost` is false.
   bool looked = false;
+  // Differences from the source that are no loss, such as work that a share group repeats.
+  std::vector<TopicRemark> notes;
+  // A sentence for each entry of the four lists above that name a loss, and for each ACL or user
+  // that holds here although the source has revoked it. The job is whole only if this is empty.
+  std::vector<std::string> losses;
 };
 
 struct FailedOverTopic {
@@ -153,7 +162,14 @@ struct FailoverClaims {
   // The topics that are `at_cut` have all that was committed this long before the command began.
   std::optional<base::Milliseconds64> cut_age;
   bool copies_no_groups = false;  // by the link's settings
+  // What the link knew to be missing while its source ran, apart from the lag: refused topics,
+  // hidden groups, revoked ACLs and users, and topics at an older cut than the others.
+  std::vector<std::string> losses;
 };
+
+// What a switchover would do, by its check and by a description of the link from after that check.
+[[nodiscard]] SwitchoverLook switchover_look(const wire::ManageLinkResponse& checked,
+                                             const wire::DescribeLinksResponse::Link& link);
 
 // Changes nothing.
 rt::Task<ClientResult<SwitchoverLook>> look_at_switchover(Cluster* cluster, PromotionOrder order);

@@ -247,16 +247,18 @@ rt::Task<std::vector<links::AccessStep>> AccessCopier::plan(Pass* pass) {
     const bool kept_past = access.past == links::SourcePast::kKept;
     const bool gone_back =
         access.past == links::SourcePast::kAnotherLog ? pass->by_id_alone : !kept_past;
-    links::AccessSituation situation{.kind = kind,
-                                     .source = access.items.get(),
-                                     .here = here.get(),
-                                     .taken = access.taken,
-                                     .reserved = reserved_users(*local_cluster_),
-                                     .anew = pass->anew,
-                                     .follows = pass->follows,
-                                     .gone_back = gone_back,
-                                     .inherited = inherited_[kind],
-                                     .adopts = adopts};
+    links::AccessSituation situation{
+        .kind = kind,
+        .source = access.items.get(),
+        .here = here.get(),
+        .taken = access.taken,
+        .reserved = reserved_users(*local_cluster_),
+        .anew = pass->anew,
+        .follows = pass->follows,
+        .gone_back = gone_back,
+        .inherited = inherited_[kind],
+        .adopts = adopts,
+        .formerly = links::formerly_taken_from(*pass->image, pass->source_id, kind)};
     links::AccessPlan planned = co_await rt::run_work(
         local_cluster_->loop(), [with = std::move(situation), ledger = pass->ledger,
                                  kept = std::pair(access.items, here)]() mutable {
@@ -277,6 +279,7 @@ rt::Task<std::vector<links::AccessStep>> AccessCopier::plan(Pass* pass) {
     note.copied = static_cast<std::int32_t>(planned.copied);
     note.conflict_count = static_cast<std::int32_t>(planned.conflict_count);
     note.conflicts = std::move(planned.conflicts);
+    note.revoked = std::move(planned.revoked);
     std::ranges::move(planned.steps, std::back_inserter(steps));
   }
   std::ranges::sort(steps, {}, [](const links::AccessStep& step) {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "linker/link_pattern.h"
@@ -11,24 +10,6 @@
 #include "wire/link_commands.h"
 
 namespace moldau::linker {
-namespace {
-
-// Applications that write one of the link's topics here may create the next one here too.
-rt::Task<bool> writes_chosen_topic(rt::Loop* loop, const metadata::Image* image,
-                                   std::string pattern) {
-  std::vector<std::string_view> written;
-  for (const auto& [id, found] : image->topics()) {
-    const links::LocalTopic topic(*image, *found);
-    if (topic.state() == config::LinkState::kOpen && !topic.name().starts_with('_') &&
-        !links::tail_of(topic.settings())) {
-      written.push_back(topic.name());
-    }
-  }
-  const std::vector<bool> chosen = co_await chosen_by(loop, std::move(pattern), std::move(written));
-  co_return std::ranges::count(chosen, true) > 0;
-}
-
-}  // namespace
 
 rt::Task<> remove_topics_of_links(rt::Loop* loop, broker::ImagePtr image, broker::PacedLog* log,
                                   std::set<base::TopicName>* names) {
@@ -48,11 +29,9 @@ rt::Task<> remove_topics_of_links(rt::Loop* loop, broker::ImagePtr image, broker
         std::ranges::count(topics, config::LinkState::kOpen, &links::LocalTopic::state);
     // Once all topics of the link are promoted, the applications create their topics here.
     if (open > 0 && open == std::ssize(topics)) continue;
-    const bool stands_by =
-        !topics.empty() && !co_await writes_chosen_topic(loop, image.get(), pattern);
     const std::vector<std::string_view> deleted = links::deleted_mirrors(*image, link.name);
     for (const base::TopicName& name : asked) {
-      if (!stands_by && std::ranges::count(deleted, name.view()) == 0) continue;
+      if (topics.empty() && std::ranges::count(deleted, name.view()) == 0) continue;
       names->erase(name);
       log->write(base::LogLevel::kInfo,
                  "a client has asked for topic {topic}, which is not created because link {link} "

@@ -9,8 +9,8 @@
 
 namespace moldau::linker {
 
-// Removes the names that a link matches, if this cluster is only a standby for that link's topics,
-// or has deleted a mirror of that name.
+// Removes the names that a link matches, if this cluster has a mirror of that link, or has deleted
+// a mirror of that name.
 rt::Task<> remove_topics_of_links(rt::Loop* loop, broker::ImagePtr image, broker::PacedLog* log,
                                   std::set<base::TopicName>* names);
 

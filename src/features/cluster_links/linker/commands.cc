@@ -54,9 +54,6 @@ Planned<Intent> plan_encryption(const metadata::Image& image, const links::LinkS
 
 Planned<Intent> plan_creation(const metadata::Image& image, const links::LinkSpec& link) {
   Intent intent;
-  for (const auto& [key, value] : link.settings) {
-    if (key.starts_with(links::kFollowsPrefix)) intent.topics.emplace_back(value);
-  }
   if (const std::optional<links::LinkSpec> known = links::find_link(image, link.name)) {
     // An earlier try has made it, and its answer was lost.
     if (known->get(links::kLinkIdSetting) == link.get(links::kLinkIdSetting)) return intent;
@@ -174,7 +171,6 @@ rt::Task<Planned<links::LinkSpec>> checked_link(LocalCluster* local_cluster,
                         base::Uuid::random(local_cluster->loop().rng()).to_string());
   auto encrypted = co_await ready_to_store(local_cluster, std::move(link));
   if (!encrypted) co_return refuse_command(std::move(encrypted.error()));
-  encrypted->settings.merge(co_await look_for_copies(local_cluster, &*encrypted, *options));
   co_return std::move(*encrypted);
 }
 
@@ -189,19 +185,10 @@ rt::Task<Planned<links::LinkSpec>> with_new_encryption(LocalCluster* local_clust
   co_return std::move(*link);
 }
 
-wire::ManageLinkResponse response_to(Intent intent, SwitchoverFindings findings) {
-  wire::ManageLinkResponse response;
-  response.repeats = std::move(findings.at_start.remarks);
+wire::ManageLinkResponse response_to(Intent intent, const SwitchoverFindings& findings) {
+  wire::ManageLinkResponse response = findings.response();
   response.topics = std::move(intent.topics);
   response.steps = std::move(intent.steps);
-  response.read_back = std::move(findings.read_back);
-  response.looked = findings.looked;
-  response.obstacles = std::move(findings.obstacles);
-  response.topics_left_out = std::move(findings.left_out);
-  response.waits = std::move(findings.waits);
-  response.deleted = std::move(findings.deleted);
-  response.trimmed = std::move(findings.trimmed);
-  response.untrimmed = std::move(findings.untrimmed);
   return response;
 }
 
@@ -224,8 +211,9 @@ rt::Task<Planned<wire::ManageLinkResponse>> carry_out_command(
   if (command == LinkCommand::kSwitchover || command == LinkCommand::kCheckSwitchover) {
     findings = CO_TRY(co_await look_before_switchover(local_cluster, request));
   }
-  if (command == LinkCommand::kSwitchover && !findings.obstacles.empty()) {
-    co_return refuse_command(findings.refusal());
+  if (command == LinkCommand::kSwitchover) {
+    std::string why = findings.refusal(request->accepts_loss);
+    if (!why.empty()) co_return refuse_command(std::move(why));
   }
   if (command == LinkCommand::kFailover) {
     const Intent first = CO_TRY(plan_promotion(*local_cluster->broker().image(), *request, {}));
@@ -248,7 +236,7 @@ rt::Task<Planned<wire::ManageLinkResponse>> carry_out_command(
     const auto failed = std::ranges::find_if(results, [](const LocalCluster::Result& result) {
       return result.error_code != ErrorCode::kNone;
     });
-    if (failed == results.end()) co_return response_to(std::move(intent), std::move(findings));
+    if (failed == results.end()) co_return response_to(std::move(intent), findings);
     const bool stale = failed->error_code == ErrorCode::kInvalidUpdateVersion;
     if (!stale || tries == kCommandTriesMax) {
       co_return refuse_command(failed->error_message, failed->error_code);

@@ -8,9 +8,11 @@
 #include <vector>
 
 #include "base/planted.h"
+#include "base/text.h"
 #include "linker/complete_listing.h"
 #include "links/gaps.h"
 #include "wire/link_commands.h"
+#include "wire/link_remarks.h"
 
 namespace moldau::linker {
 namespace {
@@ -82,7 +84,7 @@ struct GroupCopier::Pass {
     standings[id.topic].left.try_emplace(
         group, "It waits for the cut at offset " + std::to_string(kept->offset.value()) +
                    " of partition " + std::to_string(id.partition.value()) +
-                   ", which is deleted here. After a failover it cannot repeat all its work.");
+                   ", which is deleted here. " + std::string(wire::link_remark::kOnlyAtFailover));
   }
   // Below the log start, auto.offset.reset could make a promoted group skip all records.
   [[nodiscard]] base::Offset within_mirror(const base::TopicPartition& id,
@@ -116,7 +118,7 @@ void GroupCopier::Pass::take_commit(const base::GroupId& group, const TopicError
       // The group is not left out, since a promotion removes its members.
       standings[id.topic].complete = false;
     } else if (error->second == wire::ErrorCode::kGroupSubscribedToTopic) {
-      offset.left = "Its members read the topic here, and the source has later offsets.";
+      offset.left = "Its members read the topic here, and the source has later offsets. Stop them.";
     } else {
       const std::string text =
           "Offsets cannot be committed here: " + group_error_text(group, error->second);
@@ -283,7 +285,8 @@ GroupOffsets GroupCopier::judge(Pass& pass, const base::GroupId& group,
     if (verdict != links::OffsetVerdict::kReadFurther || at == nullptr) continue;
     offset.left = "It has read further here: partition " + std::to_string(id.partition.value()) +
                   " is at " + std::to_string(at->committed.offset.value()) + ", and at " +
-                  std::to_string(offset.wanted.offset.value()) + " at the source.";
+                  std::to_string(offset.wanted.offset.value()) +
+                  " at the source. Reset or delete the group here.";
   }
   return news;
 }
@@ -347,11 +350,7 @@ rt::Task<> GroupCopier::name_untold(client::Cluster* own, Pass* pass) const {
           (told != pass->offsets.end() && told->second.contains(id))) {
         continue;
       }
-      pass->standings[id.topic].left.try_emplace(
-          group, "Partition " + std::to_string(id.partition.value()) + " is at " +
-                     std::to_string(offset.committed.offset.value()) +
-                     " here, and the source tells no offset any more: it was deleted there, the "
-                     "link may not see the group, or its coordinator is down.");
+      pass->standings[id.topic].gone.insert(group);
     }
   }
 }
@@ -373,6 +372,7 @@ void GroupCopier::finish(Pass& pass) {
     // A copy that failed has not seen every group, and the earlier findings still hold.
     if (!next.complete) next.left.merge(standing.left);
     standing.left = std::move(next.left);
+    standing.gone = std::move(next.gone);
     if (!next.complete || !next.read_at) continue;
     if (standing.read_at && reaches_all(ends, standing.read_up_to)) {
       standing.as_of = std::exchange(standing.read_at, std::nullopt);
@@ -484,6 +484,11 @@ void GroupCopier::add_to_note(links::TopicNote& note, base::Instant now) const {
     note.offsets_age_ms = std::chrono::ceil<base::Milliseconds64>(now - *standing->as_of).count();
   }
   if (standing->lasting) note.groups_problem = standing->problem;
+  if (!standing->gone.empty()) {
+    note.state_left.push_back(
+        {.reason = std::string(wire::link_remark::kGroupsGone) +
+                   base::join_some(standing->gone, kGroupsNamedMax, &base::GroupId::view) + "."});
+  }
   note.groups_left_count = static_cast<std::int32_t>(standing->left.size());
   for (const auto& [group, reason] : standing->left) {
     if (note.groups_left.size() == kGroupsNamedMax) break;

@@ -24,7 +24,7 @@ struct MirroredTopic {
   base::Timestamp since;
   // The high watermarks of the mirror; -1 for a partition whose leader has not reported.
   links::Offsets ends;
-  // The offsets below which the mirror has no records.
+  // The offsets below which the mirror has no records, or with `last` its source.
   links::Offsets starts;
   // True if the group offsets are being copied for the last time, after which the topic is promoted
   // (made writable).
@@ -49,6 +49,8 @@ class GroupCopier {
     bool lasting = false;
     // The groups that did not get the source's offsets, each with the reason.
     std::map<base::GroupId, std::string> left;
+    // The groups whose copied offsets the source no longer had at the last copy of a switchover.
+    std::set<base::GroupId> gone;
     // All offsets that were committed at the source before this time have been copied. Unset as
     // long as no such time is known.
     std::optional<base::Instant> as_of;

@@ -188,27 +188,6 @@ rt::Task<client::ClientResult<TopicErrors>> commit_group(client::Cluster* own, G
 
 }  // namespace
 
-rt::Task<client::ClientResult<std::map<base::TopicName, links::OwnOffsets>>> read_own_offsets(
-    client::Cluster* own, const metadata::Image* image, const links::LinkSpec* link) {
-  const auto listed = co_await list_consumer_groups(own, nullptr);
-  const ReadOffsets here = co_await read_offsets(own, listed, OffsetReading::kOrigins);
-  CO_TRY(here.check());
-  Coordinators copied = *listed;
-  co_await keep_chosen(&own->loop(), std::string(link->get(wire::link_setting::kGroups)), &copied);
-  std::map<base::TopicName, links::OwnOffsets> found;
-  for (const auto& [group, offsets] : here.offsets) {
-    for (const auto& [id, at] : offsets) {
-      if (!at.origin || at.origin->copied) continue;
-      const auto topic = links::LocalTopic::find(*image, id.topic.view());
-      if (topic &&
-          (!copied.contains(group) || at.origin->committed_at >= links::mirror_since(*topic)))
-        found[id.topic].emplace(static_cast<std::size_t>(id.partition.value()),
-                                at.committed.offset);
-    }
-  }
-  co_return found;
-}
-
 std::string group_error_text(const base::GroupId& group, wire::ErrorCode error) {
   return "group " + group.value() + ": " + wire::to_string(error);
 }

@@ -10,7 +10,7 @@
 
 #include "client/cluster.h"
 #include "links/group_plan.h"
-#include "links/start_plan.h"
+#include "links/plan.h"
 #include "wire/offset_fetch_response.h"
 
 namespace moldau::linker {
@@ -66,11 +66,6 @@ rt::Task<client::ClientResult<Coordinators>> find_coordinators(client::Cluster* 
 rt::Task<ReadOffsets> read_offsets(client::Cluster* cluster,
                                    client::ClientResult<Coordinators> groups, OffsetReading reading,
                                    std::optional<CachedGroups> told = std::nullopt);
-
-// Reads the offsets that this cluster's consumers have committed in its mirrors, unless the link
-// has replaced them: since those became mirrors, or in a group that it does not copy.
-rt::Task<client::ClientResult<std::map<base::TopicName, links::OwnOffsets>>> read_own_offsets(
-    client::Cluster* own, const metadata::Image* image, const links::LinkSpec* link);
 
 struct GroupCommit {
   base::GroupId group;

@@ -10,6 +10,7 @@
 #include "links/group_settings_plan.h"
 #include "metadata/letter_authors.h"
 #include "wire/link_commands.h"
+#include "wire/link_remarks.h"
 
 namespace moldau::linker {
 namespace {
@@ -160,9 +161,9 @@ rt::Task<client::ClientResult<CarriedTopics>> copy_group_settings(LocalCluster* 
                            std::to_string(links::kGroupSettingsMax) +
                            " settings, so the link copies none.");
     } else if (!census.lists_settings) {
-      carried[name].remark(
-          "The link knows the settings only of share groups. To list the others it needs "
-          "DescribeConfigs on the source's cluster, and Kafka 4.1.");
+      carried[name].remark(std::string(wire::link_remark::kSettingsUnlisted) +
+                           " To list the others it needs "
+                           "DescribeConfigs on the source's cluster, and Kafka 4.1.");
     }
   }
   if (count > links::kGroupSettingsMax) co_return carried;

@@ -78,6 +78,7 @@ std::optional<links::LinkNote> LinkManager::note() const {
   for (links::TopicNote& topic : told->topics) {
     copier_.add_to_note(topic, loop_->now());
     carrier_.add_to_note(topic);
+    if (lacks_oldest_.contains(topic.name)) topic.lacks_oldest = lacks_oldest_.at(topic.name);
     const auto heard = ends_.find(topic.name);
     if (heard == ends_.end()) continue;
     topic.source_ends = heard->second.ends;
@@ -151,12 +152,11 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
   }
   if (!link_.merges()) co_await learn_fork_points(round);
   round->reports = co_await local_cluster_->gather({});
-  if (round->draining) co_await learn_starts(round);
+  if (round->draining || checking_) co_await learn_starts(round);
   plan(*round);
   co_await prove_tables(round);
   co_await access_.copy(source_.get(), link_, &round->plans, &left_out_.get());
   problem = co_await copy_groups(round);
-  if (round->draining) co_await take_starts(round);
   if (!link_.merges()) co_await follow_cuts(round);
   for (int attempt = 0; attempt < kChangeAttemptsMax; ++attempt) {
     if (!co_await carry_out(round)) break;

@@ -89,10 +89,6 @@ class LinkManager {
   // of any switchover for which that failed. `drained` lists the switchovers that have all their
   // records.
   rt::Task<> carry_state(Round* round, const std::vector<links::Switchover>* drained);
-  // Gives the mirrors that this round promotes their source's log start offsets, or cancels this
-  // round's promotions.
-  rt::Task<> take_starts(Round* round);
-  rt::Task<std::string> trim(Round* round, std::vector<const links::SourceTopic*> topics);
   [[nodiscard]] MirroredTopics mirrored(const Round& round,
                                         const std::vector<links::Switchover>& drained) const;
   // Reads the source's end offsets of former mirrors of an Apache Kafka cluster that have been made
@@ -138,6 +134,8 @@ class LinkManager {
   links::Survey survey_;
   links::VisitMemory visits_;
   std::map<base::TopicName, HeardEnds> ends_;
+  // What the last check has found at the source below the first offsets of mirrors.
+  std::map<base::TopicName, std::string> lacks_oldest_;
   // The topics whose end offsets need no request, because recent fetch responses have reported
   // them.
   std::set<base::TopicName> fetching_;

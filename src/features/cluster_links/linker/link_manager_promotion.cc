@@ -6,12 +6,7 @@
 
 #include "linker/link_manager.h"
 #include "links/promotion_record.h"
-#include "links/start_plan.h"
-#include "rt/call_all.h"
-#include "wire/delete_records_request.h"
-#include "wire/delete_records_response.h"
 #include "wire/link_commands.h"
-#include "wire/topic_entry.h"
 
 namespace moldau::linker {
 namespace {
@@ -22,8 +17,6 @@ constexpr base::Duration kLateLookPerPartition = std::chrono::milliseconds(25);
 
 // No serving broker lags for longer, and a source that is restored has lower steps for good.
 constexpr base::Duration kFenceRemembered = std::chrono::seconds(30);
-// The leaders have deleted the records by then, and the source is fenced while followers take time.
-constexpr base::Milliseconds32 kTrimWaitMax{500};
 
 // A source of Moldau that responds for a topic tells its settings of links, or refuses it.
 bool is_apache_kafka(const links::SourceTopic& source, const links::Plan& plan) {
@@ -31,95 +24,22 @@ bool is_apache_kafka(const links::SourceTopic& source, const links::Plan& plan) 
          plan.state != wire::link_word::kRefused;
 }
 
-// Yields the error of each topic in which a leader may not have taken its log start offset.
-rt::Task<TopicErrors> trim_mirrors(client::Cluster* own, broker::ImagePtr image,
-                                   links::EndsByTopic starts) {
-  std::map<base::BrokerId, wire::DeleteRecordsRequest> requests;
-  for (const auto& [name, offsets] : starts) {
-    for (const auto& [index, partition] : image->topic(name.view())->partitions) {
-      const base::Offset start = offsets[static_cast<std::size_t>(index.value())];
-      if (start == base::kNoOffset) continue;
-      auto& topics = requests[partition.leader].topics;
-      wire::entry_of_topic(topics, name)
-          .partitions.push_back({.partition_index = index, .offset = start});
-    }
-  }
-  rt::CallAll<client::ClientResult<wire::DeleteRecordsResponse>> calls(own->loop());
-  for (auto& [leader, request] : requests) {
-    request.timeout_ms = kTrimWaitMax;
-    calls.add(own->loop(), own->call_broker<wire::DeleteRecordsResponse>(leader, request));
-  }
-  TopicErrors errors;
-  auto request = requests.begin();
-  for (const auto& response : co_await calls) {
-    const auto& asked = (request++)->second.topics;
-    if (!response) {
-      for (const auto& topic : asked) errors[topic.name] = wire::ErrorCode::kNetworkException;
+// The offsets of groups rise to the source's log start offsets, so no switchover ends without them.
+void await_log_starts(const std::vector<links::SourceTopic>& topics, links::Plans& plans) {
+  for (const links::SourceTopic& source : topics) {
+    const auto planned = plans.find(source.name);
+    if (planned == plans.end() || !planned->second.drained ||
+        (!source.log_starts.empty() && std::ranges::count(source.log_starts, base::kNoOffset) == 0))
       continue;
-    }
-    for (const auto& topic : response->topics) {
-      for (const auto& partition : topic.partitions) {
-        if (partition.error_code != wire::ErrorCode::kNone)
-          errors[topic.name] = partition.error_code;
-      }
-    }
+    planned->second = {.state = wire::link_word::kDraining,
+                       .problem = "It waits for the source to tell its first offsets."};
   }
-  co_return errors;
 }
 
 }  // namespace
 
-rt::Task<std::string> LinkManager::trim(Round* round,
-                                        std::vector<const links::SourceTopic*> topics) {
-  client::Cluster* own = local_cluster_->client().get();
-  if (own == nullptr) co_return "This broker is fenced.";
-  auto offsets = co_await read_own_offsets(own, round->image.get(), &link_);
-  if (!offsets) co_return "The offsets here cannot be read: " + offsets.error().message;
-  links::EndsByTopic starts;
-  for (const links::SourceTopic* source : topics) {
-    const links::LocalTopic local(*round->image, *round->image->topic(source->name.view()));
-    links::StartPlan plan = links::plan_starts(link_, local, round->reports, source->state,
-                                               source->log_starts, (*offsets)[source->name]);
-    if (!plan.starts.empty()) starts[source->name] = std::move(plan.starts);
-  }
-  const TopicErrors errors = co_await trim_mirrors(own, round->image, starts);
-  // The next round raises the offsets of groups to the new log start offsets.
-  std::string problem =
-      errors.size() < starts.size() ? "It deletes what the source has deleted." : "";
-  for (const auto& [name, error] : errors) {
-    const std::string text = "The records that the source has deleted from " + name.value() +
-                             " cannot be deleted here: " + wire::to_string(error) + ".";
-    if (wire::is_retriable(error)) problem = text;
-    if (!wire::is_retriable(error)) carrier_.note_retention(name, {text});
-  }
-  co_return problem;
-}
-
-rt::Task<> LinkManager::take_starts(Round* round) {
-  std::vector<const links::SourceTopic*> behind;
-  std::string problem;
-  for (const links::SourceTopic& source : round->topics) {
-    const auto planned = round->plans.find(source.name);
-    if (planned == round->plans.end() || !planned->second.drained ||
-        planned->second.changes.empty()) {
-      continue;
-    }
-    if (source.log_starts.empty() || std::ranges::count(source.log_starts, base::kNoOffset) > 0)
-      problem = "It waits for the source to tell its first offsets.";
-    const links::LocalTopic local(*round->image, *round->image->topic(source.name.view()));
-    if (!links::plan_starts(link_, local, round->reports, source.state, source.log_starts)
-             .starts.empty())
-      behind.push_back(&source);
-  }
-  if (problem.empty() && !behind.empty()) problem = co_await trim(round, std::move(behind));
-  for (auto& [name, planned] : round->plans) {
-    if (problem.empty() || !planned.drained || planned.changes.empty()) continue;
-    planned.changes.clear();
-    planned.problem = problem;
-  }
-}
-
 rt::Task<std::string> LinkManager::copy_groups(Round* round) {
+  await_log_starts(round->topics, round->plans);
   const std::vector<links::Switchover> drained = links::drained_switchovers(
       local_cluster_->situation(*round->image, round->reports), link_.name, round->plans);
   const std::string groups(link_.merges() ? "" : link_.get(wire::link_setting::kGroups));
@@ -212,6 +132,14 @@ MirroredTopics LinkManager::mirrored(const Round& round,
       const auto topic = topics.find(local.topic().name);
       if (topic != topics.end()) topic->second.last = true;
     }
+  }
+  // The mirror keeps what its source has deleted, but the groups go on as they would have there.
+  for (const links::SourceTopic& source : round.topics) {
+    const auto topic = topics.find(source.name);
+    if (topic == topics.end() || !topic->second.last) continue;
+    links::Offsets& starts = topic->second.starts;
+    for (std::size_t i = 0; i < starts.size(); ++i)
+      starts[i] = std::max(starts[i], links::offset_at(source.log_starts, i));
   }
   return topics;
 }

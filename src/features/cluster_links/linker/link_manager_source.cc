@@ -281,11 +281,14 @@ rt::Task<> LinkManager::learn_starts(Round* round) {
   std::map<base::TopicName, base::Timestamp> kept_from;
   std::vector<base::TopicName> names;
   std::vector<base::TopicName> late;
+  if (checking_) lacks_oldest_.clear();
   for (const links::SourceTopic& topic : round->topics) {
     const auto local = links::LocalTopic::find(*round->image, topic.name.view());
-    if (topic.ends.empty() || !local || local->state() != config::LinkState::kDraining) continue;
-    names.push_back(topic.name);
-    if (!links::needs_starts(*local, round->reports)) continue;
+    if (!local || !config::is_copying(local->state()) || !local->has_source(topic.id)) continue;
+    const bool ends = !topic.ends.empty() && local->state() == config::LinkState::kDraining;
+    const bool is_late = (ends || checking_) && links::needs_starts(*local, round->reports);
+    if (ends || is_late) names.push_back(topic.name);
+    if (!is_late) continue;
     const std::int64_t retention = retention_by(topic, "retention.ms");
     kept_from[topic.name] = base::Timestamp(
         retention >= 0 ? std::max<std::int64_t>(loop_->wall_now().value() - retention, 0) : 0);
@@ -304,6 +307,7 @@ rt::Task<> LinkManager::learn_starts(Round* round) {
     // A search by time may need the source's object store, for which no switchover waits.
     if (std::ranges::count(topic.starts, base::kNoOffset) > 0) topic.starts = topic.log_starts;
     co_await pass_expired_bytes(local_cluster_->client().get(), *local, &round->reports, &topic);
+    if (checking_) lacks_oldest_[topic.name] = links::lack_of_oldest(*local, round->reports, topic);
   }
 }
 

@@ -1,4 +1,4 @@
-// Looks at the source of a switchover or of a new link, and plans the first step of a promotion.
+// Looks at the source of a switchover, and plans the first step of a promotion.
 #include "linker/promotion_commands.h"
 
 #include <algorithm>
@@ -8,16 +8,18 @@
 #include <utility>
 
 #include "apis/forward.h"
+#include "base/assert.h"
 #include "base/result.h"
 #include "base/text.h"
+#include "client/link_promotion.h"
+#include "linker/complete_listing.h"
 #include "linker/group_offsets.h"
 #include "linker/link_pattern.h"
 #include "linker/switchover_waits.h"
 #include "links/promotion_record.h"
 #include "links/source_release.h"
-#include "links/start_plan.h"
+#include "links/stops.h"
 #include "links/stored_cut.h"
-#include "links/succession.h"
 #include "links/switchover_plan.h"
 #include "links/trim_plan.h"
 #include "metadata/acl.h"
@@ -41,10 +43,7 @@ constexpr base::Duration kCheckLookMin = std::chrono::milliseconds(10);
 // So that a request which is slower than the first one starts no second check.
 constexpr base::Duration kCheckAgeSlack = std::chrono::milliseconds(500);
 constexpr std::size_t kObstaclesToldMax = 3;
-// A link may be created while its source is away, so the command does not wait long.
-constexpr base::Duration kCopiesLookTimeMax = std::chrono::seconds(8);
-// The orders are stored in one batch with their link.
-constexpr std::size_t kFollowedCopiesMax = 5'000;
+constexpr std::size_t kLossesToldMax = 20;
 
 // The mirrors that a command is about: those that it names, or all.
 Planned<Mirrors> mirrors_for(const metadata::Image& image, const std::string& link,
@@ -163,6 +162,8 @@ struct SourceSight {
   // Of the mirrors whose topics the source has.
   std::vector<base::TopicName> names;
   links::EndsByTopic log_starts;
+  // Read only if the link has skipped a range.
+  std::optional<links::LowestOffsets> lowest;
   std::vector<links::Remark> waits;
 };
 
@@ -200,14 +201,30 @@ rt::Task<client::ClientResult<SourceSight>> see_source(client::Cluster* source,
   co_return sight;
 }
 
+rt::Task<std::optional<links::LowestOffsets>> see_lowest_offsets(client::Cluster* source) {
+  const auto listed = co_await complete_listing(source, list_consumer_groups(source, nullptr));
+  const ReadOffsets read = co_await read_offsets(source, listed, OffsetReading::kCommitted);
+  if (!read.check()) co_return std::nullopt;
+  links::LowestOffsets lowest;
+  for (const auto& [group, offsets] : read.offsets) {
+    for (const auto& [id, at] : offsets) {
+      const std::pair one(at.committed.offset, group);
+      auto& known = lowest.try_emplace(id, one).first->second;
+      known = std::min(known, one);
+    }
+  }
+  co_return lowest;
+}
+
 // A broker that hangs is a reason to switch over, so this part of the look does not wait for one.
 rt::Task<> see_logs(rt::Loop* loop, client::ClusterOptions options, const links::LinkSpec* link,
-                    bool finds_waits, SourceSight* sight) {
+                    bool finds_waits, bool has_skips, SourceSight* sight) {
   options.patience = base::Duration(0);
   options.channel.connect_timeout = options.channel.request_timeout = kLeaderLookTimeMax;
   ShortLivedClient source(*loop, std::move(options), kProbeTimeMax);
   static_cast<void>(co_await source.get()->refresh(sight->names, source.get()->default_deadline()));
   sight->log_starts = co_await offsets_at(source.get(), sight->names, Edge::kStart);
+  if (has_skips) sight->lowest = co_await see_lowest_offsets(source.get());
   if (finds_waits) {
     sight->waits = co_await waits_at_source(source.get(), sight->names,
                                             std::string(link->get(wire::link_setting::kGroups)));
@@ -223,8 +240,11 @@ rt::Task<Planned<SourceSight>> visit_for_a_look(LocalCluster* local_cluster, lin
   }
   wire::VisitSourceRequest visit;
   visit.cluster_id = local_cluster->broker().cluster_id();
+  bool has_skips = false;
   for (const links::LocalTopic& topic : *mirrors) {
     if (topic.state() != config::LinkState::kMirror) continue;
+    for (const links::StoredNote& stored : links::notes_of(topic, link.name))
+      has_skips = has_skips || !stored.note.skips.empty() || !stored.note.passed.empty();
     visit.topics.emplace_back().name = topic.topic().name;
     visit.topics.back().topic_id = topic.source_id();
   }
@@ -234,34 +254,11 @@ rt::Task<Planned<SourceSight>> visit_for_a_look(LocalCluster* local_cluster, lin
   auto sight = co_await see_source(source.get(), &link, std::move(visit));
   co_await source.close();
   if (sight && !sight->names.empty())
-    co_await see_logs(&local_cluster->loop(), std::move(*options), &link, finds_waits, &*sight);
+    co_await see_logs(&local_cluster->loop(), std::move(*options), &link, finds_waits, has_skips,
+                      &*sight);
   if (sight) co_return std::move(*sight);
   co_return refuse_command("The source does not respond: " + sight.error().message +
                            ". To go on without it, use moldau link failover.");
-}
-
-rt::Task<client::ClientResult<config::Values>> see_copies(client::Cluster* source,
-                                                          const metadata::Image* image,
-                                                          std::string pattern,
-                                                          wire::VisitSourceRequest visit) {
-  const auto channel = CO_TRY(co_await source->any_channel());
-  links::SeenSource seen;
-  CO_TRY(co_await see_topics(&source->loop(), channel.get(), std::move(pattern), &seen));
-  for (const auto& [name, topic] : seen.topics) {
-    if (topic.matches && image->topic(name.view()) != nullptr)
-      visit.topics.push_back({.name = name, .topic_id = topic.id});
-  }
-  CO_TRY(co_await see_link_settings(channel.get(), std::move(visit), &seen));
-  config::Values orders;
-  for (const auto& [name, topic] : seen.topics) {
-    const auto own = links::LocalTopic::find(*image, name.view());
-    if (!own || orders.size() == kFollowedCopiesMax) continue;
-    const auto order = links::order_to_follow(
-        links::PromotionHistory::of(own->id(), own->stored(), ""),
-        links::PromotionHistory::of(topic.id, links::read_state(topic.linked), ""));
-    if (order) orders.emplace(*order, name.value());
-  }
-  co_return orders;
 }
 
 bool is_checked(const links::Reports& reports, const links::LinkSpec& link,
@@ -313,34 +310,36 @@ std::vector<base::TopicName> leave_out_deleted(Mirrors& mirrors, const links::Se
   return deleted;
 }
 
-rt::Task<> note_logs(LocalCluster* local_cluster, const links::LinkSpec* link,
-                     const links::Reports* reports, const SourceSight* sight,
-                     SwitchoverFindings* findings) {
-  // For the settings that the check has just copied.
-  co_await broker::catch_up(&local_cluster->broker());
-  const broker::ImagePtr image = local_cluster->broker().image();
-  std::optional<std::map<base::TopicName, links::OwnOffsets>> offsets;
-  for (const base::TopicName& name : findings->topics) {
-    const auto topic = links::LocalTopic::find(*image, name.view());
-    if (!topic) continue;
-    const auto leaders = reports->all_of(*topic);
+void note_logs(const Mirrors& mirrors, const links::Reports& reports, const links::LinkNote* note,
+               const SourceSight& sight, SwitchoverFindings& findings) {
+  std::map<base::TopicName, std::string> doubts;
+  for (std::size_t i = 0; note != nullptr && i < note->topics.size(); ++i)
+    doubts[note->topics[i].name] = note->topics[i].lacks_oldest;
+  for (const links::LocalTopic& topic : mirrors) {
+    const base::TopicName& name = topic.topic().name;
+    const auto leaders = reports.all_of(topic);
     if (!leaders.empty() && std::ranges::all_of(leaders, &links::PartitionReport::read_back))
-      findings->read_back.push_back(name);
-    const auto starts = sight->log_starts.find(name);
-    if (starts == sight->log_starts.end()) continue;
-    const links::TopicState source = links::read_state(sight->source.topics.at(name).linked);
-    links::StartPlan plan = links::plan_starts(*link, *topic, *reports, source, starts->second);
-    if (client::Cluster* own = local_cluster->client().get(); plan.deletes && own && !offsets) {
-      auto read = co_await read_own_offsets(own, image.get(), link);
-      if (!read)
-        findings->waits.push_back(
-            {.reason = "The offsets here cannot be read: " + read.error().message});
-      offsets = std::move(read).value_or(std::map<base::TopicName, links::OwnOffsets>());
+      findings.read_back.push_back(name);
+    const auto source_starts = sight.log_starts.find(name);
+    const auto shown = std::ranges::lower_bound(findings.told.topics, name, {},
+                                                &wire::DescribeLinksResponse::Topic::name);
+    if (source_starts == sight.log_starts.end()) continue;
+    ASSERT(shown != findings.told.topics.end() && shown->name == name);
+    const std::vector<links::StoredNote> notes = links::notes_of(topic, topic.link());
+    links::Offsets starts;
+    bool keeps = false;
+    for (std::size_t i = 0; i < leaders.size(); ++i) {
+      starts.push_back(leaders[i]->log_start);
+      const base::Offset source_start = links::offset_at(source_starts->second, i);
+      const bool is_whole = notes[i].note.passed.empty() && notes[i].note.skips.empty();
+      keeps =
+          keeps || source_start > (is_whole ? notes[i].note.first_copied(starts[i]) : starts[i]);
     }
-    if (offsets)
-      plan = links::plan_starts(*link, *topic, *reports, source, starts->second, (*offsets)[name]);
-    if (plan.deletes) findings->trimmed.push_back(name);
-    if (plan.keeps) findings->untrimmed.push_back(name);
+    if (keeps) findings.untrimmed.push_back(name);
+    findings.judged.push_back(name);
+    std::string doubt = links::doubt_of_skips(*shown, starts, source_starts->second, sight.lowest);
+    if (doubt.empty()) doubt = doubts[name];
+    if (!doubt.empty()) findings.doubts.push_back({.topic = name, .reason = std::move(doubt)});
   }
 }
 
@@ -393,7 +392,34 @@ std::optional<links::Change> first_step(const links::LocalTopic& topic, wire::Li
 
 }  // namespace
 
-std::string SwitchoverFindings::refusal() const {
+wire::ManageLinkResponse SwitchoverFindings::response() const {
+  return {.topics = topics,
+          .looked = looked,
+          .obstacles = obstacles,
+          .topics_left_out = left_out,
+          .read_back = read_back,
+          .waits = waits,
+          .deleted = deleted,
+          .untrimmed = untrimmed,
+          .repeats = at_start.remarks,
+          .doubts = doubts,
+          .judged = judged};
+}
+
+std::string SwitchoverFindings::refusal(bool accepts_loss) const {
+  if (obstacles.empty()) {
+    if (accepts_loss) return {};
+    const std::vector<std::string> losses = client::switchover_look(response(), told).losses;
+    if (losses.empty()) return {};
+    std::string text = "Nothing has changed, because the switchover would not be whole.";
+    for (std::size_t i = 0; i < std::min(losses.size(), kLossesToldMax); ++i)
+      text += " " + losses[i];
+    if (losses.size() > kLossesToldMax)
+      text += " --dry-run lists all " + std::to_string(losses.size()) + " losses.";
+    return text +
+           " Repair that, name the topics that can go with --topic, or accept the loss with "
+           "--accept-loss.";
+  }
   std::string text = "Nothing is fenced, because the switchover could not end.";
   for (std::size_t i = 0; i < std::min(obstacles.size(), kObstaclesToldMax); ++i) {
     text += " Topic " + obstacles[i].topic.value() + ": " + obstacles[i].reason;
@@ -403,25 +429,6 @@ std::string SwitchoverFindings::refusal() const {
             " cannot go; --dry-run lists all.";
   }
   return obstacles.size() < topics.size() ? text + " To go without them, use --topic." : text;
-}
-
-rt::Task<config::Values> look_for_copies(LocalCluster* local_cluster, const links::LinkSpec* link,
-                                         client::ClusterOptions options) {
-  const broker::ImagePtr image = local_cluster->broker().image();
-  const std::string pattern(link->get(wire::link_setting::kTopics));
-  std::vector<std::string_view> names;
-  for (const auto& [id, topic] : image->topics()) {
-    if (!topic->name.view().starts_with("__")) names.push_back(topic->name.view());
-  }
-  const std::vector<bool> chosen =
-      co_await chosen_by(&local_cluster->loop(), pattern, std::move(names));
-  if (link->merges() || std::ranges::count(chosen, true) == 0) co_return config::Values();
-  options.channel.connect_timeout = kCopiesLookTimeMax;
-  ShortLivedClient source(local_cluster->loop(), std::move(options), kCopiesLookTimeMax);
-  auto orders = co_await see_copies(source.get(), image.get(), pattern,
-                                    {.cluster_id = local_cluster->broker().cluster_id()});
-  co_await source.close();
-  co_return std::move(orders).value_or(config::Values());
 }
 
 rt::Task<Planned<SwitchoverFindings>> look_before_switchover(
@@ -445,12 +452,13 @@ rt::Task<Planned<SwitchoverFindings>> look_before_switchover(
   if (!sight) co_return findings;
   const links::Reports reports = co_await check_here(local_cluster, &link, &mirrors);
   findings.waits = std::move(sight->waits);
-  co_await note_logs(local_cluster, &link, &reports, &*sight, &findings);
   const links::LinkNote* note = reports.note_of(link.name, link.get(links::kLinkIdSetting));
   if (checks)
     std::ranges::move(waits_here(*image, mirrors, reports, note),
                       std::back_inserter(findings.waits));
-  const auto told = links::describe_link(*image, link, reports, {});
+  findings.told = links::describe_link(*image, link, reports, {});
+  const auto& told = findings.told;
+  note_logs(mirrors, reports, note, *sight, findings);
   findings.looked = true;
   findings.obstacles = links::switchover_obstacles(mirrors, told, note, sight->source,
                                                    local_cluster->broker().cluster_id());

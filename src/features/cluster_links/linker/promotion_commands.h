@@ -29,9 +29,13 @@ struct SwitchoverFindings {
   std::vector<links::Remark> waits;
   // The mirrors that it leaves out, because the source has deleted their topics.
   std::vector<base::TopicName> deleted;
-  // The mirrors with records that the source has deleted, by whether the switchover deletes them.
-  std::vector<base::TopicName> trimmed;
+  // The mirrors that keep records which the source has deleted.
   std::vector<base::TopicName> untrimmed;
+  // Why mirrors may lack records that matter. It covers the skipped ranges of those in `judged`.
+  std::vector<links::Remark> doubts;
+  std::vector<base::TopicName> judged;
+  // The description of the link after the checks.
+  wire::DescribeLinksResponse::Link told;
   // The topics whose logs were read completely from disk to look for damage (read_back.h).
   std::vector<base::TopicName> read_back;
   // For a source that cannot be made to reject writes (Apache Kafka), the end offsets of its
@@ -43,20 +47,16 @@ struct SwitchoverFindings {
   // that these topics are promoted together.
   std::string id;
 
-  // Returns the error message of the rejected switchover. Call it only if `obstacles` is not empty.
-  [[nodiscard]] std::string refusal() const;
+  // Returns the response to the command, without the steps of its topics.
+  [[nodiscard]] wire::ManageLinkResponse response() const;
+  // Returns why the switchover is refused, or an empty string.
+  [[nodiscard]] std::string refusal(bool accepts_loss) const;
 };
 
 // Checks the source cluster and this cluster for anything that would keep a switchover from
 // completing.
 rt::Task<Planned<SwitchoverFindings>> look_before_switchover(
     LocalCluster* local_cluster, const wire::ManageLinkRequest* request);
-
-// Looks in a new link's source cluster for mirrors of this cluster's topics that were promoted
-// (made writable) there. Returns the link settings that order the local topics to become mirrors of
-// the promoted ones (links/succession.h). Returns no settings if the source does not respond.
-rt::Task<config::Values> look_for_copies(LocalCluster* local_cluster, const links::LinkSpec* link,
-                                         client::ClusterOptions options);
 
 // Returns the metadata changes that begin or cancel a promotion.
 [[nodiscard]] Planned<Intent> plan_promotion(const metadata::Image& image,

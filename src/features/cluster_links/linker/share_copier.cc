@@ -10,6 +10,7 @@
 #include "linker/link_pattern.h"
 #include "rt/call_all.h"
 #include "wire/link_commands.h"
+#include "wire/link_remarks.h"
 #include "wire/share_group_describe_request.h"
 #include "wire/share_group_describe_response.h"
 
@@ -21,7 +22,8 @@ constexpr const char* kSharesUntold = "The source does not tell the offsets of s
 
 void want_share_starts(const base::GroupId& group, const base::TopicName& topic,
                        const std::map<base::PartitionIndex, SharePosition>& positions,
-                       const links::Offsets& ends, Carried& carried, ShareStarts& wanted) {
+                       const MirroredTopic& mirror, Carried& carried, ShareStarts& wanted) {
+  const links::Offsets& ends = mirror.ends;
   std::int64_t finished = 0;
   for (std::size_t i = 0; i < ends.size(); ++i) {
     const base::PartitionIndex partition(static_cast<std::int32_t>(i));
@@ -38,13 +40,16 @@ void want_share_starts(const base::GroupId& group, const base::TopicName& topic,
           group, "The source tells no start offset of partition " + std::to_string(i) +
                      ". Without one here, the group begins as its share.auto.offset.reset says.");
     } else {
-      wanted[{.topic = topic, .partition = partition}] = std::min(position.start, ends[i]);
+      const base::Offset first = mirror.last ? mirror.starts[i] : base::kNoOffset;
+      wanted[{.topic = topic, .partition = partition}] =
+          std::min(std::max(position.start, first), ends[i]);
       finished += std::max<std::int64_t>(position.finished(ends[i]), 0);
     }
   }
   if (finished == 0) return;
   carried.remark("The share group " + group.value() + " has finished " +
-                 base::counted(finished, "record") + " beyond its start offsets, and gets " +
+                 base::counted(finished, "record") +
+                 std::string(wire::link_remark::kDeliveredAgain) +
                  base::plural(finished, "it", "them") + " again here.");
 }
 
@@ -62,7 +67,7 @@ ShareStarts wanted_share_starts(const base::GroupId& group, const SharePositions
       carried[name].hold(kSharesUntold + group_error_text(group, error),
                          !wire::is_retriable(error));
     } else if (told.topics.contains(name)) {
-      want_share_starts(group, name, told.topics.at(name), topic.ends, carried[name], wanted);
+      want_share_starts(group, name, told.topics.at(name), topic, carried[name], wanted);
     }
   }
   return wanted;
@@ -187,14 +192,14 @@ rt::Task<wire::ErrorCode> ShareCopier::move_group(Pass* pass, base::GroupId grou
     // Members that came before the first copy may have begun at the end, behind waiting records.
     const bool descends = before.contains(key) && before.at(key) <= start;
     // The members at a former writer have followed the topic, and their sessions have yet to end.
-    const bool returns = topic.last && topic.since > base::Timestamp(0) && at.start < start;
-    const bool is_read = here.subscribed.contains(id.topic) && !returns;
+    const bool returns = topic.since > base::Timestamp(0) && at.start < start;
+    const bool is_read = here.subscribed.contains(id.topic) && !(returns && topic.last);
     const base::Offset end = topic.ends[static_cast<std::size_t>(id.partition.value())];
     const bool is_ahead = at.start > start || (at.start == start && at.finished(end) > 0);
     noted.erase(key);
     if (at.start >= base::Offset(0) && (is_ahead ? descends : is_read)) {
       noted[key] = began_[group][key] = descends ? before.at(key) : at.start;
-      if (at.start == start) continue;
+      if (at.start == start || returns) continue;
       pass->carried[id.topic].groups_left.try_emplace(
           group, is_read ? "Its members read the topic here." : "It has read further here.");
     } else {

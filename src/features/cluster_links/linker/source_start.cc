@@ -113,9 +113,10 @@ bool may_hold(std::int64_t bytes, const links::Batches& first, base::Offset end)
 
 enum class Deletion : std::uint8_t {
   kLoss,
+  // The range had only a merge's own records.
+  kNothingMissing,
+  // It was purged, or looks expired. A trim can look the same, so the link lists it.
   kFinished,
-  // Only the outage's length or the source's size speaks for an expiry. A trim can look the same.
-  kPresumedExpiry,
 };
 
 // `found`: when the link met the gap. A loss does not turn into an expiry while its stop waits.
@@ -132,7 +133,9 @@ rt::Task<Pulled<Deletion>> judge_gap(client::Cluster* source, PullRef pull, stor
     first = CO_TRY(co_await source_batches(source, pull, check.shown.start, bytes));
   }
   const std::optional<bool> can_pass = CO_TRY(co_await pull->sink->can_pass_gap(log, &first));
-  if (can_pass || !log->options().cleanup_delete) co_return can_pass == true ? kFinished : kLoss;
+  if (can_pass == true)
+    co_return pull->context->kind == PullKind::kMirror ? kFinished : kNothingMissing;
+  if (can_pass || !log->options().cleanup_delete) co_return kLoss;
   // The log may have a shortened retention before the pull's target tells of that.
   const broker::ImagePtr image = pull->context->replicas->image();
   const auto own = links::LocalTopic::find(*image, pull->target.source_name.view());
@@ -152,7 +155,7 @@ rt::Task<Pulled<Deletion>> judge_gap(client::Cluster* source, PullRef pull, stor
   const base::Timestamp complete =
       std::max({pull->complete_at, pull->target.synced, pull->target.checkpoint.complete_at});
   if (complete.value() > 0) facts.behind_ms = age(std::max(pull->last.time, complete));
-  co_return links::has_expired(facts) ? kPresumedExpiry : kLoss;
+  co_return links::has_expired(facts) ? kFinished : kLoss;
 }
 
 }  // namespace
@@ -220,7 +223,7 @@ rt::Task<PullError> meet_gap(client::Cluster* source, PullRef pull, storage::Log
       co_return judged.error();
     }
     if (judged.value_or(Deletion::kLoss) == Deletion::kLoss) co_return gap;
-    is_listed = judged == Deletion::kPresumedExpiry && context.kind != PullKind::kMirror;
+    is_listed = judged == Deletion::kFinished;
   }
   links::CopyNote note = pull->intended();
   note.stop.reset();
@@ -233,7 +236,7 @@ rt::Task<PullError> meet_gap(client::Cluster* source, PullRef pull, storage::Log
                       {context.link.name, pull->target.source_name, pull->target.id.partition,
                        gap.to.end, gap.from.end});
   }
-  if (is_listed && note != pull->intended()) note.skip(gap);
+  if (is_listed && note != pull->intended()) note.pass(gap);
   pull->want(std::move(note));
   if (!owes) pull->advance(gap.to);
   co_return PullError();

@@ -61,7 +61,8 @@ rt::Task<client::ClientResult<void>> name_unchosen_groups(client::Cluster* sourc
   for (const auto& [group, topics] : read) {
     for (const base::TopicName& topic : topics) {
       (*found)[topic].remark("The group " + group.value() +
-                             " reads it at the source, and the link does not copy that group.");
+                             " reads it at the source, and the link does not copy that group. "
+                             "Change --groups with moldau link alter.");
     }
   }
   co_return {};

@@ -6,6 +6,7 @@
 
 #include "base/base64.h"
 #include "base/endian.h"
+#include "config/lineage_settings.h"
 #include "config/link_settings.h"
 #include "links/link_spec.h"
 #include "security/digest.h"
@@ -15,6 +16,12 @@ namespace {
 
 constexpr std::size_t kLedgerEntryBytes = 17;
 constexpr int kBitsBelowPage = 56;
+constexpr std::size_t kPages = 256;
+// A page of former copies is stored beside the notes of deleted topics, and within their limits.
+// Its resource has the page's name and this suffix, which no topic can have. Its key is the
+// source's cluster id (frozen).
+constexpr std::string_view kFormerSuffix = " of a deleted link";
+constexpr std::size_t kFormerEntriesInPageMax = 1'000;
 
 std::uint64_t short_hash(std::string_view bytes) {
   const std::string hash = security::digest_of(security::Digest::kSha256, bytes);
@@ -35,6 +42,13 @@ Ledger entries_under(const config::Values& settings, std::string_view prefix) {
     if (key.starts_with(prefix)) ledger.merge(page_entries(value));
   }
   return ledger;
+}
+
+Ledger former_page(const metadata::Image& image, const std::string& page,
+                   std::string_view cluster_id) {
+  constexpr metadata::ResourceType kType{config::kDeletionResourceType};
+  return page_entries(
+      config::text_at(image.configs(kType, page + std::string(kFormerSuffix)), cluster_id));
 }
 
 }  // namespace
@@ -142,6 +156,41 @@ Ledger taken_from(const metadata::Image& image, std::string_view cluster_id,
       if (entry.copied) taken.emplace(id, entry);
     }
   }
+  return taken;
+}
+
+std::vector<wire::ConfigRecord> notes_of_deleted_link(const metadata::Image& image,
+                                                      std::string_view link) {
+  const config::Values& stored = stored_link(image, link);
+  const std::string source(config::text_at(stored, kLedgerSourceSetting));
+  std::vector<wire::ConfigRecord> notes;
+  for (const auto& [page, value] : stored) {
+    const auto is_page_of = [&](metadata::AccessKind kind) {
+      return page.starts_with(pages_of(kind));
+    };
+    if (source.empty() || std::ranges::none_of(kAccessKinds, is_page_of)) continue;
+    Ledger entries = page_entries(value);
+    std::erase_if(entries, [](const auto& one) { return one.second.print == kNoItem; });
+    Ledger earlier = former_page(image, page, source);
+    if (entries.size() + earlier.size() <= kFormerEntriesInPageMax) {
+      for (const auto& [id, entry] : earlier) {
+        if (!entries.contains(id) || !entries.at(id).copied) entries[id] = entry;
+      }
+    }
+    if (entries.empty()) continue;
+    notes.push_back({.resource_type = config::kDeletionResourceType,
+                     .resource_name = page + std::string(kFormerSuffix),
+                     .name = source,
+                     .value = page_value(entries)});
+  }
+  return notes;
+}
+
+Ledger formerly_taken_from(const metadata::Image& image, std::string_view cluster_id,
+                           metadata::AccessKind kind) {
+  Ledger taken;
+  for (std::size_t page = 0; page < kPages; ++page)
+    taken.merge(former_page(image, pages_of(kind) + std::to_string(page), cluster_id));
   return taken;
 }
 

@@ -14,6 +14,7 @@
 
 #include "config/value.h"
 #include "metadata/access_item.h"
+#include "wire/config_record.h"
 
 namespace moldau::links {
 
@@ -93,5 +94,13 @@ using Ledger = std::map<AccessId, LedgerEntry>;
 // `cluster_id`, and still keep up to date.
 [[nodiscard]] Ledger taken_from(const metadata::Image& image, std::string_view cluster_id,
                                 metadata::AccessKind kind);
+
+// What a link has copied outlives the link, so that the next one knows a revoked item from one that
+// was made here. Returns the records that store this when `link` is deleted.
+[[nodiscard]] std::vector<wire::ConfigRecord> notes_of_deleted_link(const metadata::Image& image,
+                                                                    std::string_view link);
+// Returns the entries of the items that deleted links had copied from the cluster `cluster_id`.
+[[nodiscard]] Ledger formerly_taken_from(const metadata::Image& image, std::string_view cluster_id,
+                                         metadata::AccessKind kind);
 
 }  // namespace moldau::links

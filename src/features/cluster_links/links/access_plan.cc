@@ -48,7 +48,9 @@ bool passes_on(const Versions& item) {
 AccessVerdict judge_conflict(const Versions& item) {
   if (item.source == kNoItem) {
     return {.entry = item.remembered ? LedgerEntry() : LedgerEntry{.print = item.here},
-            .conflict = "is gone at the source, and stays because it was made or changed here"};
+            .conflict =
+                "is gone at the source, and stays because it was made or changed here, or copied "
+                "by a deleted link"};
   }
   const bool copied = item.was_copied() && !item.is_news();
   std::string_view conflict = "differs from the source's, and stays as it was made here";
@@ -111,11 +113,16 @@ bool may_overlap(const metadata::Acl& a, const metadata::Acl& b) {
           b.entry.principal == metadata::kAclEveryone);
 }
 
-void add_conflict(AccessPlan& plan, std::string_view bytes, std::string_view conflict) {
-  if (++plan.conflict_count > kConflictsNamedMax) return;
+void add_conflict(AccessPlan& plan, std::string_view bytes, std::string_view conflict,
+                  bool is_revoked = false) {
+  const bool is_named = ++plan.conflict_count <= kConflictsNamedMax;
+  is_revoked = is_revoked && plan.revoked.size() < kConflictsNamedMax;
+  if (!is_named && !is_revoked) return;
   const std::optional<metadata::AccessItem> item = metadata::decode_item(bytes);
-  plan.conflicts.push_back((item ? metadata::item_text(*item) : "an item") + " " +
-                           std::string(conflict));
+  const std::string text =
+      (item ? metadata::item_text(*item) : "an item") + " " + std::string(conflict);
+  if (is_named) plan.conflicts.push_back(text);
+  if (is_revoked) plan.revoked.push_back(text);
 }
 
 // `kept`: the permissions that the source has revoked, and that stay here.
@@ -173,6 +180,20 @@ bool is_unknown_copy(const AccessSituation& situation, AccessId id, const Versio
          !situation.taken.contains(id);
 }
 
+bool is_former_copy(const AccessSituation& situation, AccessId id) {
+  const std::optional<LedgerEntry> former = entry_at(situation.formerly, id);
+  return former && former->print == item_at(*situation.here, id).print;
+}
+
+// Of an item in conflict. A user whom each cluster has given a password of its own is no such case.
+bool allows_more(const AccessSituation& situation, AccessId id) {
+  const std::string& theirs = item_at(*situation.source, id).bytes;
+  const std::string& ours = item_at(*situation.here, id).bytes;
+  if (situation.kind == AccessKind::kQuotas || situation.reserved.contains(id)) return false;
+  if (situation.kind == AccessKind::kUsers) return theirs.empty() || is_former_copy(situation, id);
+  return ours.empty() ? !is_permission(acl_in(theirs)) : is_permission(acl_in(ours));
+}
+
 // A denial is taken in any case: the permissions that the source gives later rely on it.
 bool is_outdated(const AccessSituation& situation, AccessId id, const Versions& item) {
   if (item.here == item.source) return false;
@@ -198,6 +219,9 @@ AccessPlan plan_access(const AccessSituation& situation) {
   for (const auto& [id, item] : situation.source->items) ids.insert(id);
   for (const auto& [id, entry] : situation.ledger) ids.insert(id);
   for (const auto& [id, entry] : situation.taken) ids.insert(id);
+  for (const auto& [id, entry] : situation.formerly) {
+    if (situation.follows && is_former_copy(situation, id)) ids.insert(id);
+  }
   AccessPlan plan;
   if (situation.inherited) {
     for (const auto& [id, item] : situation.here->items) {
@@ -205,14 +229,17 @@ AccessPlan plan_access(const AccessSituation& situation) {
       if (ids.contains(id) || situation.reserved.contains(id)) continue;
       add_conflict(plan, item.bytes,
                    "is not at the source, and may have been revoked since the backup from which "
-                   "this cluster was restored");
+                   "this cluster was restored",
+                   allows_more(situation, id));
     }
   }
   std::vector<metadata::Acl> kept;
   for (const AccessId id : ids) {
     const Versions item = versions_of(situation, id);
     AccessVerdict verdict = judge_item(item, situation.follows);
-    if (situation.adopts && is_unknown_copy(situation, id, item))
+    const bool was_copied =
+        situation.follows && is_former_copy(situation, id) && situation.formerly.at(id).copied;
+    if ((situation.adopts || was_copied) && is_unknown_copy(situation, id, item))
       verdict.entry = entry_for(item, true);
     if (is_outdated(situation, id, item)) {
       plan.outdated[id].print = item.source;
@@ -222,7 +249,8 @@ AccessPlan plan_access(const AccessSituation& situation) {
     const std::string& theirs = item_at(*situation.source, id).bytes;
     const std::string& ours = item_at(*situation.here, id).bytes;
     if (!verdict.conflict.empty()) {
-      add_conflict(plan, ours.empty() ? theirs : ours, verdict.conflict);
+      add_conflict(plan, ours.empty() ? theirs : ours, verdict.conflict,
+                   allows_more(situation, id));
       if (const auto acl = acl_in(ours); acl && is_permission(acl)) kept.push_back(*acl);
     } else if (verdict.entry && verdict.entry->copied && item.source != kNoItem) {
       ++plan.copied;

@@ -75,6 +75,8 @@ struct AccessSituation {
   std::optional<Ledger> inherited = std::nullopt;
   // If true, local items that equal the source's are recorded as copied by the link.
   bool adopts = false;
+  // The items that deleted links had copied from this source.
+  Ledger formerly = {};
 };
 
 struct AccessPlan {
@@ -85,6 +87,8 @@ struct AccessPlan {
   std::size_t conflict_count = 0;
   // One sentence for each of the first kConflictsNamedMax conflicts.
   std::vector<std::string> conflicts;
+  // The same for those by which this cluster allows what the source no longer does.
+  std::vector<std::string> revoked;
   // The items that differ because the source was rolled back. Their local versions stay until
   // either cluster changes them. The caller must store this before it takes the steps.
   Ledger outdated;

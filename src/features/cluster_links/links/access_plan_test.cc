@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <utility>
 
 #include <gtest/gtest.h>
 
@@ -32,6 +33,7 @@ struct AccessSite {
   std::map<AccessId, AccessItem> items;
   Ledger ledger;
   Ledger outdated;
+  Ledger formerly;
 
   void put(const AccessItem& item) { items.insert_or_assign(id_of(item), item); }
   [[nodiscard]] AccessSet set() const {
@@ -51,7 +53,8 @@ struct AccessSite {
                                    .taken = taken,
                                    .follows = follows,
                                    .gone_back = gone_back,
-                                   .outdated = outdated});
+                                   .outdated = outdated,
+                                   .formerly = formerly});
     outdated = plan.outdated;
     for (const AccessStep& step : plan.steps) {
       ledger.erase(step.id);
@@ -143,6 +146,36 @@ TEST(AccessPlan, WhatWasRemovedHereDoesNotReturnForAStaleSource) {
   EXPECT_EQ(here.pull(source, false).conflict_count, 1);
   EXPECT_EQ(here.pull(source).conflict_count, 1);
   EXPECT_TRUE(here.items.empty());
+}
+
+TEST(AccessPlan, ANewLinkKnowsWhatTheDeletedOneHadCopied) {
+  AccessSite source;
+  AccessSite here;
+  for (const char* user : {"User:early", "User:late"})
+    source.put(rule_of(user, AclPermission::kAllow));
+  here.put(rule_of("User:own", AclPermission::kAllow));
+  EXPECT_TRUE(here.pull(source).revoked.empty());
+  here.formerly = std::exchange(here.ledger, {});
+  source.items.erase(id_of(rule_of("User:early", AclPermission::kAllow)));
+  here.pull(source);
+  source.items.clear();
+  const AccessPlan plan = here.pull(source);
+  ASSERT_EQ(plan.revoked.size(), 1U);
+  EXPECT_TRUE(plan.revoked[0].contains("early"));
+  EXPECT_EQ(here.items.size(), 2U) << "the later revocation is copied";
+}
+
+TEST(AccessPlan, OnlyAConflictThatAllowsMoreCountsAsRevoked) {
+  AccessSite source;
+  AccessSite here;
+  source.put(rule_of("User:ann", AclPermission::kAllow));
+  source.put(rule_of("User:eve", AclPermission::kDeny));
+  here.pull(source);
+  here.items.clear();
+  const AccessPlan plan = here.pull(source);
+  EXPECT_EQ(plan.conflict_count, 2U);
+  ASSERT_EQ(plan.revoked.size(), 1U);
+  EXPECT_TRUE(plan.revoked[0].contains("eve"));
 }
 
 // One side changes an item at will, while both links run at any moments. Then the other side does.

@@ -9,11 +9,11 @@
 #include "base/text.h"
 #include "config/lineage_settings.h"
 #include "config/link_history.h"
-#include "config/protection_rules.h"
 #include "config/term_epochs.h"
 #include "config/topic_config.h"
 #include "link_state/linked_topic.h"
 #include "link_state/state_texts.h"
+#include "links/access_ledger.h"
 #include "links/link_spec.h"
 #include "links/plan.h"
 #include "metadata/moldau_version.h"
@@ -28,8 +28,6 @@ using StoredKeys = controller::LinkPolicy::Notes;
 constexpr auto kOfTopic = std::to_underlying(metadata::ResourceType::kTopic);
 // In each list of a fork.
 constexpr std::size_t kForkedIdsMax = 200;
-// The controller refuses a request that makes too many records, and a full disk needs this one.
-constexpr std::size_t kShortenedTopicsNotedMax = 2'000;
 // A setting of a link: names, each followed by a comma, the oldest first (frozen).
 constexpr std::string_view kDeletedMirrorsSetting = "ledger.deleted";
 
@@ -142,53 +140,6 @@ bool ends_linked_compaction(const metadata::Image& image, const config::Layers& 
          !config::resolve_topic(layers, next).cleanup_compact;
 }
 
-bool keeps_less_than(const config::TopicConfig& after, const config::TopicConfig& before) {
-  const auto limit = [](std::int64_t value) { return value < 0 ? INT64_MAX : value; };
-  return after.cleanup_delete &&
-         (!before.cleanup_delete ||
-          limit(after.retention_time.count()) < limit(before.retention_time.count()) ||
-          limit(after.retention_bytes) < limit(before.retention_bytes));
-}
-
-// The former writer may be away after a failover, and have the last copy of what a shorter
-// retention deletes here meanwhile. A switchover back would take that for a trim, unless the topic
-// forgets its first log start offsets (start_plan.h).
-void note_shorter_retention(const metadata::Image& image, const config::Layers& layers,
-                            const wire::ConfigRecord& setting, StoredKeys& keys) {
-  const bool of_topic = setting.resource_type == kOfTopic;
-  constexpr auto kBroker = metadata::ResourceType::kBroker;
-  if (!of_topic && setting.resource_type != std::to_underlying(kBroker)) return;
-  const Change change{.settings = {{.name = setting.name, .value = setting.value}}};
-  config::Layers before = layers;
-  config::Layers next = layers;
-  std::vector<LocalTopic> topics;
-  if (!of_topic) {
-    // The settings of all brokers have no name, and may be laid over themselves.
-    const config::Values& own = image.configs(kBroker, setting.resource_name);
-    const config::Values changed = settings_after(own, change);
-    const config::Values& all = image.configs(kBroker, "");
-    before.set_dynamic(own, all);
-    next.set_dynamic(changed, setting.resource_name.empty() ? changed : all);
-    topics = linked_topics(image);
-  } else if (const auto one = LocalTopic::find(image, setting.resource_name)) {
-    topics.push_back(*one);
-  }
-  for (const LocalTopic& topic : topics) {
-    if (keys.size() >= kShortenedTopicsNotedMax) break;
-    if (topic.state() != config::LinkState::kOpen || topic.get(texts::kLogStartsKey).empty())
-      continue;
-    const std::optional<Promotion>& promotion = topic.stored().history.promotion;
-    if (!promotion || promotion->command != std::to_underlying(wire::LinkCommand::kFailover))
-      continue;
-    const config::Values& own = topic.settings();
-    const config::Values after = of_topic ? settings_after(own, change) : own;
-    if (keeps_less_than(config::protect(config::resolve_topic(next, after)),
-                        config::protect(config::resolve_topic(before, own)))) {
-      keys.push_back(stored_key(kOfTopic, topic.name(), texts::kLogStartsKey));
-    }
-  }
-}
-
 void add_forked_ids(std::vector<base::TopicId>& list, const std::vector<base::TopicId>& ids) {
   for (const base::TopicId& id : ids) {
     if (id.is_zero() || std::ranges::count(list, id) > 0) continue;
@@ -239,10 +190,13 @@ class ControllerPolicy final : public controller::LinkPolicy {
     std::vector<LocalTopic> deleted;
     for (const metadata::Record& record : records) {
       const auto* setting = std::get_if<wire::ConfigRecord>(&record.record);
-      if (setting != nullptr) note_shorter_retention(image, layers, *setting, notes);
       if (const auto* removal = std::get_if<wire::RemoveTopicRecord>(&record.record)) {
         const LocalTopic topic(image, *image.topic(removal->topic_id));
         if (has_state(topic.settings())) deleted.push_back(topic);
+      } else if (setting != nullptr && setting->resource_type == config::kLinkResourceType) {
+        if (setting->name != kLinkIdSetting || setting->value) continue;
+        std::ranges::move(notes_of_deleted_link(image, setting->resource_name),
+                          std::back_inserter(notes));
       } else if (setting != nullptr && setting->name == "cleanup.policy" &&
                  ends_linked_compaction(image, layers, *setting)) {
         notes.push_back(stored_key(kOfTopic, setting->resource_name, config::kCompactedKey,

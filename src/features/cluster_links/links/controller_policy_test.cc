@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "links/access_ledger.h"
 #include "links/deletions.h"
 #include "links/topic_rules.h"
 #include "metadata/delta.h"
@@ -76,6 +77,27 @@ TEST_F(StoredLinks, ALinkKeepsTheNamesOfItsNewestDeletedMirrors) {
     create_and_delete(std::string(240, 'n') + std::to_string(i), mirror_);
   EXPECT_EQ(deleted_mirrors(image_, "eu").size(), kDeletedMirrorsBytesMax / 244);
   EXPECT_TRUE(deleted_mirrors(image_, "eu").back().ends_with("299"));
+}
+
+TEST_F(StoredLinks, WhatALinkHasCopiedOutlivesItAndTheDeletionOfTopics) {
+  constexpr auto kAcls = metadata::AccessKind::kAcls;
+  Ledger copied;
+  store(config::kLinkResourceType, "eu", {{std::string(kLedgerSourceSetting), "main"}});
+  for (AccessId page = 0; page < 2 * kDeletionNotesOfNameMax; ++page) {
+    const Ledger entries{{page << 60, {.print = 7, .copied = true}}};
+    store(config::kLinkResourceType, "eu", {{ledger_page(kAcls, page << 60), page_value(entries)}});
+    copied.insert(*entries.begin());
+  }
+  const metadata::Record removal{.record =
+                                     wire::ConfigRecord{.resource_type = config::kLinkResourceType,
+                                                        .resource_name = "eu",
+                                                        .name = "id",
+                                                        .value = std::nullopt}};
+  for (const auto& note : controller_policy().notes_for(image_, {}, std::span(&removal, 1)))
+    apply(note);
+  create_and_delete("t");
+  EXPECT_EQ(formerly_taken_from(image_, "main", kAcls), copied);
+  EXPECT_TRUE(formerly_taken_from(image_, "other", kAcls).empty());
 }
 
 TEST_F(StoredLinks, TakeTheChangesOfABrokerOfTheLastRelease) {

@@ -226,6 +226,7 @@ void tell_access(ToldLink& told, const LinkSpec& link, const LinkNote* note) {
       access.waits = noted.waits;
       access.conflict_count = noted.conflict_count;
       access.conflicts = noted.conflicts;
+      access.revoked = noted.revoked;
     }
   }
 }

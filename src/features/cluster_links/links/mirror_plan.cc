@@ -13,12 +13,12 @@
 #include "links/plan.h"
 #include "links/restored_term.h"
 #include "links/settings_plan.h"
-#include "links/start_plan.h"
 #include "links/stops.h"
 #include "links/succession.h"
 #include "links/trim_plan.h"
 #include "links/unreadable.h"
 #include "wire/link_commands.h"
+#include "wire/link_remarks.h"
 
 namespace moldau::links {
 namespace {
@@ -167,16 +167,6 @@ Plan give_way(const Situation& situation, const LinkSpec& link, const LocalTopic
   return plan;
 }
 
-// A copy counts as a later writer only for a link that has stored the order to follow it.
-Verdict verdict_for(const Situation& situation, const LinkSpec& link, const PromotionHistory& own,
-                    const PromotionHistory& theirs) {
-  Verdict verdict = verdict_on(own, theirs);
-  const std::optional<std::string> order = order_to_follow(own, theirs);
-  if (order && stored_link(*situation.image, link.name).contains(*order))
-    verdict.by = Succession::kPromoted;
-  return verdict;
-}
-
 Plan two_writers(std::string_view why) {
   return mirror_ends_in(wire::link_word::kRefused, kTwoWriters + std::string(why));
 }
@@ -185,7 +175,7 @@ Plan compare_with_writer(const Situation& situation, const LinkSpec& link, const
                          const SourceTopic& source) {
   const PromotionHistory own = promotion_history_of(situation, local);
   const PromotionHistory theirs = promotion_history_of(source);
-  const Verdict verdict = verdict_for(situation, link, own, theirs);
+  const Verdict verdict = verdict_on(own, theirs);
   if (differ_in_revoked(local.stored(), own, theirs) ||
       differ_in_revoked(source.state, own, theirs)) {
     return two_writers(
@@ -220,8 +210,8 @@ Plan compare_with_writer(const Situation& situation, const LinkSpec& link, const
       (!source.state.in<Open>() && theirs.last().writer == situation.cluster_id)) {
     return mirror_ends_in(
         wire::link_word::kRefused,
-        "The source has a stale copy of an earlier topic of this name, which was deleted here. "
-        "Delete that copy at the source. The topic in this cluster needs no change.");
+        std::string(wire::link_remark::kStaleCopy) +
+            " Delete that copy at the source. The topic in this cluster needs no change.");
   }
   return mirror_ends_in(wire::link_word::kRefused,
                         "This cluster has a topic of that name which is not a copy of the "
@@ -261,7 +251,8 @@ Plan seal(const Situation& situation, const LocalTopic& local, const SourceTopic
   Change change = local.step_to(Sealing{});
   const std::vector<StoredNote> notes = notes_of(local, local.link());
   for (std::size_t i = 0; i < source.ends.size(); ++i) {
-    const base::Offset first = first_copied(*situation.reports->of(local, i), notes[i].note);
+    const base::Offset first =
+        notes[i].note.first_copied(situation.reports->of(local, i)->log_start);
     if (first <= base::Offset(0)) continue;
     if (i >= source.starts.size() || source.starts[i] < base::Offset(0)) {
       return mirror_ends_in(wire::link_word::kDraining,
@@ -382,8 +373,8 @@ std::optional<Plan> compare_with_mirror(const Situation& situation, const LinkSp
 Plan follow_source(const Situation& situation, const LinkSpec& link, const LocalTopic& local,
                    const SourceTopic& source) {
   const bool same_topic = local.has_source(source.id);
-  const Verdict verdict = verdict_for(situation, link, promotion_history_of(situation, local),
-                                      promotion_history_of(source));
+  const Verdict verdict =
+      verdict_on(promotion_history_of(situation, local), promotion_history_of(source));
   if (auto plan = compare_with_mirror(situation, link, local, source, verdict, same_topic)) {
     return std::move(*plan);
   }
@@ -484,12 +475,26 @@ void take_visit(SourceTopic& topic, wire::VisitSourceResponse::Topic& told,
 }
 
 bool needs_starts(const LocalTopic& topic, const Reports& reports) {
-  if (topic.state() != LinkState::kDraining) return false;
   const std::vector<StoredNote> notes = notes_of(topic, topic.link());
   return std::ranges::any_of(reports.all_of(topic), [&](const PartitionReport* report) {
     const auto index = static_cast<std::size_t>(report->partition.value());
-    return first_copied(*report, notes[index].note) > base::Offset(0);
+    return notes[index].note.first_copied(report->log_start) > base::Offset(0);
   });
+}
+
+std::string lack_of_oldest(const LocalTopic& topic, const Reports& reports,
+                           const SourceTopic& source) {
+  const std::vector<StoredNote> notes = notes_of(topic, topic.link());
+  for (std::size_t i = 0; i < std::min(source.starts.size(), notes.size()); ++i) {
+    const PartitionReport* report = reports.of(topic, i);
+    if (report == nullptr || source.starts[i] < base::Offset(0)) continue;
+    const base::Offset first = notes[i].note.first_copied(report->log_start);
+    if (first <= source.starts[i]) continue;
+    return "The source has offsets " + std::to_string(source.starts[i].value()) + " to " +
+           std::to_string(first.value() - 1) + " of partition " + std::to_string(i) +
+           ", and this cluster does not. Delete the mirror to have it copied again.";
+  }
+  return {};
 }
 
 Plan plan_mirror(const Situation& situation, const LinkSpec& link, const SourceTopic& source) {

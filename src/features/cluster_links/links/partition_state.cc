@@ -42,6 +42,8 @@ void read_note_word(CopyNote& note, char letter, std::vector<std::int64_t> numbe
         .count = all[0], .from = BatchFingerprint::from(all.subspan(2)), .own_end = second};
   } else if (letter == 'k') {
     note.skips.push_back({all[0] == 1, second, third, base::Timestamp(all[3])});
+  } else if (letter == 'x') {
+    note.passed.push_back({.from = first, .to = second, .time = base::Timestamp(all[2])});
   } else if (letter == 'l') {
     note.last = BatchFingerprint::from(all);
   } else if (letter == 'f' && all[0] > 0) {
@@ -70,7 +72,7 @@ bool are_stored_numbers(std::string_view text) {
 }
 
 bool is_note_text(std::string_view text) {
-  constexpr std::string_view kKnownLetters = "oesrkf";
+  constexpr std::string_view kKnownLetters = "oesrkfx";
   if (!base::parse_integer(take_field(text, ' ')) || !base::Uuid::parse(take_field(text, ' '))) {
     return false;
   }
@@ -113,6 +115,9 @@ std::string CopyNote::text() const {
   for (const Skip& one : skips) {
     words += " k" + numbers_text({one.compacted ? 1 : 0, one.from.value(), one.to.value(),
                                   one.time.value()});
+  }
+  for (const Skip& one : passed) {
+    words += " x" + numbers_text({one.from.value(), one.to.value(), one.time.value()});
   }
   if (earlier_skips > 0) {
     words += " f" + numbers_text({earlier_skips, earlier_skipped_offsets});
@@ -167,6 +172,21 @@ void CopyNote::skip(const Stop& accepted) {
     skips.erase(skips.begin());
   }
   stop.reset();
+}
+
+void CopyNote::pass(const Stop& gap) {
+  owed_from = gap.to.end;
+  if (!passed.empty() && passed.back().from <= gap.from.end && gap.from.end <= passed.back().to) {
+    passed.back().to = std::max(passed.back().to, gap.to.end);
+    return;
+  }
+  passed.push_back({.from = gap.from.end, .to = gap.to.end, .time = gap.time});
+  if (passed.size() > kSkipsKeptMax) passed.erase(passed.begin());
+}
+
+base::Offset CopyNote::first_copied(base::Offset log_start) const {
+  const bool has_gap = earlier_skips > 0 || !std::ranges::all_of(skips, &Skip::compacted);
+  return has_gap ? log_start : std::max(log_start, owed_from);
 }
 
 Skip CopyNote::compaction_accepted() const {

@@ -113,6 +113,9 @@ struct CopyNote {
   // The fingerprint of the last copied batch, kept for when retention has emptied the mirror's log.
   BatchFingerprint last{};
   EpochWitness witness{};
+  // The newest ranges that the link has passed by itself, because it took them for expired, or
+  // Kafka Streams had purged them. Unlike `skips`, they do not change how the link copies.
+  std::vector<Skip> passed{};
 
   [[nodiscard]] std::string text() const;
   [[nodiscard]] static CopyNote from(std::string_view text);
@@ -122,6 +125,11 @@ struct CopyNote {
   // Lets copying pass over the range at which the link has stopped: adds the range of `accepted` to
   // `skips`, and clears `stop`. The kind of `accepted` must be kGap or kCompacted.
   void skip(const Stop& accepted);
+  // Adds the range of `gap` to `passed`, and lets copying continue behind it.
+  void pass(const Stop& gap);
+  // Returns the offset from which a mirror with that log start offset has its source's records. A
+  // log may start at 0 although its link has begun later.
+  [[nodiscard]] base::Offset first_copied(base::Offset log_start) const;
   // Returns the newest range in `skips` that the source had compacted before the link copied it, or
   // an empty Skip if there is none. Its `time` is when the link stopped at the range, and its `to`
   // was the source's end offset then. So no tombstone after the range is older than `time`.

@@ -111,9 +111,12 @@ struct Plan {
 void take_visit(SourceTopic& topic, wire::VisitSourceResponse::Topic& told,
                 const wire::VisitSourceRequest::Topic& asked, const std::string& own_cluster_id,
                 bool merges);
-// Reports whether planning needs SourceTopic::starts. That is so if the mirror `topic` is in a
-// switchover, and its log may start at a later offset than its source's.
+// Reports whether a switchover needs SourceTopic::starts. That is so if the log of the mirror
+// `topic` may start at a later offset than its source's.
 [[nodiscard]] bool needs_starts(const LocalTopic& topic, const Reports& reports);
+// Names the first range that the source has below the mirror's first offset. Empty if it has none.
+[[nodiscard]] std::string lack_of_oldest(const LocalTopic& topic, const Reports& reports,
+                                         const SourceTopic& source);
 [[nodiscard]] Plan plan_mirror(const Situation& situation, const LinkSpec& link,
                                const SourceTopic& source);
 

@@ -10,7 +10,6 @@
 #include "links/description.h"
 #include "links/promotion_record.h"
 #include "links/settings_plan.h"
-#include "links/start_plan.h"
 #include "links/state_test.h"
 #include "links/stops.h"
 #include "links/succession.h"
@@ -274,16 +273,6 @@ TEST_F(LinkPlan, AWriterGivesWayNeitherToACopyNorToARevokedSwitchover) {
   EXPECT_TRUE(gives_way());
   set_at_source(texts::kSparedKey, local().term());
   EXPECT_FALSE(gives_way());
-  const auto order = [&](const std::string& step) {
-    add(wire::ConfigRecord{.resource_type = config::kLinkResourceType,
-                           .resource_name = link_.name,
-                           .name = "ledger.follows." + source_.id.to_string() + step,
-                           .value = "orders"});
-  };
-  order("/1");
-  EXPECT_FALSE(gives_way()) << "the link was created for an earlier copy";
-  order("/3");
-  EXPECT_EQ(mirror().state, said::kFailingBack) << "the link was created for this copy";
   set_at_source(texts::kSparedKey, "");
   put(texts::kLiftedKey, texts::print(Fence{"us", source_.id, 3 - kStepsOfSwitchover}));
   EXPECT_FALSE(gives_way());
@@ -318,38 +307,13 @@ TEST_F(LinkPlan, ASwitchoverNotesWhatLiesBeforeTheMirrorsStart) {
   EXPECT_FALSE(mirror().drained);
   source_.starts = {Offset(6)};
   EXPECT_EQ(mirror().changes.at(0).settings, local().step_to(Sealing{}).settings);
+  EXPECT_EQ(lack_of_oldest(local(), reports_, source_), "");
   source_.starts = {Offset(2)};
+  EXPECT_TRUE(lack_of_oldest(local(), reports_, source_).contains("offsets 2 to 5 of partition 0"));
   store(mirror().changes.at(0));
   const Skip lacking = notes_of(local(), link_.name).at(0).note.skips.at(0);
   EXPECT_EQ(lacking.from, Offset(2));
   EXPECT_EQ(lacking.to, Offset(6));
-}
-
-TEST_F(LinkPlan, ASwitchoverTakesOnlyAStartThatHasRisenWhileTheSourceWrote) {
-  make_mirror(LinkState::kDraining);
-  report(10, 10);
-  const auto planned = [&] {
-    return plan_starts(link_, local(), reports_, source_.state, {Offset(4)});
-  };
-  EXPECT_EQ(planned().starts, Offsets{Offset(4)});
-  HistoryState& history = source_.state.history;
-  history.restored = promotion_history_of(source_);
-  EXPECT_TRUE(planned().keeps && planned().starts.empty());
-  // An earlier release has promoted it, and left what a promotion before that had noted.
-  history.parent = "second";
-  history.log_starts = {.term = "first", .held = {Offset(0)}};
-  EXPECT_TRUE(planned().keeps && planned().starts.empty());
-  history.log_starts = {.term = "second", .held = {Offset(4)}};
-  EXPECT_TRUE(!planned().keeps && planned().starts.empty());
-  history.log_starts.held = {Offset(3)};
-  EXPECT_TRUE(planned().deletes && !planned().keeps);
-  // A group that the log start has already passed holds nothing back.
-  report(10, 10, 3, 1);
-  const StartPlan held = plan_starts(link_, local(), reports_, source_.state, {Offset(4)},
-                                     {{0, Offset(0)}, {0, Offset(2)}});
-  EXPECT_TRUE(held.keeps && held.starts == Offsets{Offset(2)});
-  put("cleanup.policy", "compact");
-  EXPECT_TRUE(planned().keeps && planned().starts.empty());
 }
 
 TEST_F(LinkPlan, APromotionDropsOnlyTheDefaultsThatAreStillCopies) {

@@ -38,17 +38,13 @@ bool all_committed(const LeaderReports& reports) {
 Change note_boundary(const Situation& situation, const LocalTopic& topic,
                      const LeaderReports& reports) {
   Offsets ends;
-  Offsets starts;
   std::int64_t open = 0;
   for (const PartitionReport* report : reports) {
     ends.push_back(report->end);
-    starts.push_back(report->log_start);
     open += report->open_transactions;
   }
   TopicState next = topic.next_step(Closing{.ends = ends});
   next.history.aborted = open;
-  next.history.log_starts =
-      can_store(starts) ? Inherited{topic.term(), std::move(starts)} : Inherited();
   const std::optional<TopicCut> cut = cut_of(*situation.image, topic);
   next.history.committers = cut ? cut->committers : "";
   next.history.tails.clear();
@@ -79,7 +75,6 @@ Change begin_term(const Situation& situation, const LocalTopic& topic) {
   next.mirror.synced.reset();
   next.mirror.filling = Filling::kNo;
   next.source_rules.erase(next.link);
-  next.mirror.kept_at = 0;
   if (next.link == kOwnCluster) next.link.clear();
   Change change = topic.change();
   drop_copied_defaults(change, next, situation, topic);

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "base/text.h"
-#include "links/settings_plan.h"
 #include "links/succession.h"
 #include "wire/chained_mirror.h"
+#include "wire/link_remarks.h"
 
 namespace moldau::links {
 namespace {
@@ -94,7 +94,8 @@ void describe_promotion(DescribedTopic& told, const LocalTopic& topic, const Top
     for (const auto& left : note->state_left) {
       told.state_left.push_back({.reason = left.reason, .unless_topic = left.unless_topic});
       const bool is_quiet = told.state == wire::link_word::kMirroring && told.problem.empty();
-      if (is_quiet && left.reason.contains(kNotShortened)) told.problem = left.reason;
+      if (is_quiet && left.reason.contains(wire::link_remark::kNotShortened))
+        told.problem = left.reason;
     }
     if (promoted && note->source_is_kafka && note->state == wire::link_word::kPromoted) {
       tell_late_records(told);

@@ -15,6 +15,7 @@
 #include "metadata/default_copies.h"
 #include "metadata/rack_rules.h"
 #include "wire/link_commands.h"
+#include "wire/link_remarks.h"
 
 namespace moldau::links {
 namespace {
@@ -50,10 +51,6 @@ constexpr std::array<std::string_view, 4> kRetentionLimits = {
 constexpr std::array<std::string_view, 5> kCleanupSettings = {
     "cleanup.policy", "retention.ms", "retention.bytes", "min.compaction.lag.ms",
     "max.compaction.lag.ms"};
-
-// Only these make a log start offset rise.
-constexpr std::array<std::string_view, 3> kExpirySettings = {"cleanup.policy", "retention.ms",
-                                                             "retention.bytes"};
 
 bool lists_setting(const auto& names, std::string_view key) {
   return std::ranges::count(names, key) > 0;
@@ -98,10 +95,6 @@ std::string setting_in(const config::Values& values, std::string_view key) {
 std::string setting_here(const Situation& situation, const LocalTopic& topic,
                          std::string_view key) {
   return setting_in(topic.settings().contains(key) ? topic.settings() : situation.defaults, key);
-}
-
-bool lists_expiry_setting(const SettingNames& names) {
-  return std::ranges::find_first_of(names, kExpirySettings) != names.end();
 }
 
 // An entry of MirrorState::defaults, up to its cluster id.
@@ -234,7 +227,6 @@ void take_settings(Change& change, TopicState& next, const Situation& situation,
   const config::Values& stored = mirror == nullptr ? none : mirror->settings();
   const SettingNames own = own_settings_of(link);
   SettingNames& kept = next.mirror.kept_settings;
-  if (lists_expiry_setting(kept)) next.mirror.kept_at = next.step;
   std::erase_if(kept, [&](const std::string& key) {
     return mirror == nullptr || !has_to_keep(situation, *mirror, source, key);
   });
@@ -308,12 +300,6 @@ void drop_copied_defaults(Change& change, TopicState& next, const Situation& sit
   next.mirror.defaults = std::move(entries);
 }
 
-bool has_own_retention(const LinkSpec& link, const LocalTopic& mirror) {
-  const MirrorState& state = mirror.stored().mirror;
-  return config::protection_of(mirror.settings()).is_protected() || state.kept_at > 0 ||
-         lists_expiry_setting(state.kept_settings) || lists_expiry_setting(own_settings_of(link));
-}
-
 void keep_settings(Change& change, TopicState& next, const Situation& situation,
                    const LinkSpec& link, const LocalTopic& topic, const SourceTopic& source) {
   const SettingNames own = own_settings_of(link);
@@ -354,9 +340,11 @@ std::vector<std::string> setting_remarks(const Situation& situation, const LinkS
         std::string(key) + " is " + here + " here and " + there + " at the source";
     if (keeps_less(key, here, there)) {
       remarks.push_back(values +
-                        ", so this cluster may have deleted records that the source keeps.");
+                        ", so this cluster may have deleted records that the source keeps. To keep "
+                        "as much, run here: moldau config set topic " +
+                        mirror.name() + " " + std::string(key) + "=" + there);
     } else if (is_kept && keeps_less(key, there, here) && !is_of_source_cluster(source, key)) {
-      remarks.push_back(values + ". " + std::string(kNotShortened) +
+      remarks.push_back(values + ". " + std::string(wire::link_remark::kNotShortened) +
                         " To follow it, run here: "
                         "moldau config set topic " +
                         mirror.name() + " " + std::string(key) + "=" + there);

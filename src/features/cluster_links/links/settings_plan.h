@@ -17,10 +17,6 @@ inline constexpr std::string_view kKeepsAllRecords =
     "The mirror cannot take its source's settings, so its link turns its retention and compaction "
     "off.";
 
-// This sentence is part of the remark about a retention limit that keep_settings() has kept.
-inline constexpr std::string_view kNotShortened =
-    "A new source does not shorten what a topic keeps.";
-
 // Reports whether a link reads this config from its source. `is_default` is true if nobody has set
 // the config at the source.
 [[nodiscard]] bool is_mirrored_setting(std::string_view key, std::string_view value,
@@ -35,8 +31,6 @@ void take_settings(Change& change, TopicState& next, const Situation& situation,
 // cluster's defaults.
 void drop_copied_defaults(Change& change, TopicState& next, const Situation& situation,
                           const LocalTopic& mirror);
-// Reports whether the mirror may have kept records for longer than its source, on purpose.
-[[nodiscard]] bool has_own_retention(const LinkSpec& link, const LocalTopic& mirror);
 // Chooses the configs for which a topic keeps its own value when `change` gives it another source,
 // and lists them in `next`. It keeps a config if the source's value applies only to the source's
 // cluster, or would delete records sooner.

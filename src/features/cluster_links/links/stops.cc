@@ -194,12 +194,15 @@ void describe_stops(wire::DescribeLinksResponse::Topic& told, const LocalTopic& 
   std::int32_t number = 0;
   for (const StoredNote& stored : notes_of(topic, link)) {
     const base::PartitionIndex partition(number++);
-    for (const Skip& skip : stored.note.skips) {
-      told.skipped.push_back({.partition = partition,
-                              .compacted = skip.compacted,
-                              .from_offset = skip.from,
-                              .end_offset = skip.to,
-                              .time = skip.time});
+    for (const bool passed : {false, true}) {
+      for (const Skip& skip : passed ? stored.note.passed : stored.note.skips) {
+        told.skipped.push_back({.partition = partition,
+                                .compacted = skip.compacted,
+                                .from_offset = skip.from,
+                                .end_offset = skip.to,
+                                .time = skip.time,
+                                .passed = passed});
+      }
     }
     told.earlier_skips += std::min<std::int64_t>(stored.note.earlier_skips, INT32_MAX);
     told.earlier_skipped_offsets +=

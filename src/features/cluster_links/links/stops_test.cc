@@ -119,6 +119,21 @@ TEST_F(LinkStops, ANoteHasItsFrozenText) {
   EXPECT_EQ(CopyNote::from("s9:0:0:1").stop.value_or(Stop()).kind, StopKind::kLost);
 }
 
+TEST_F(LinkStops, ARangeThatTheLinkPassesByItselfIsListedOnce) {
+  make_mirror();
+  CopyNote next;
+  next.pass(stop_between(StopKind::kGap, 3, 5));
+  next.pass(stop_between(StopKind::kGap, 3, 8));
+  keep(0, next);
+  EXPECT_EQ(note(0), next);
+  EXPECT_EQ(note(0).owed_from, Offset(8));
+  wire::DescribeLinksResponse::Topic told;
+  describe_stops(told, local(), "eu");
+  ASSERT_EQ(told.skipped.size(), 1U);
+  EXPECT_TRUE(told.skipped[0].passed);
+  EXPECT_EQ(told.skipped[0].end_offset - told.skipped[0].from_offset, 5);
+}
+
 TEST_F(LinkStops, ASkipEndsOnlyAGapAndOldRangesAreCounted) {
   make_mirror();
   keep(1, {.stop = stop_between(StopKind::kLost, 1, 2)});

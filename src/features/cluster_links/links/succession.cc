@@ -8,6 +8,7 @@
 #include "links/disputes.h"
 #include "links/epoch_plan.h"
 #include "links/stops.h"
+#include "wire/link_remarks.h"
 
 namespace moldau::links {
 namespace {
@@ -122,21 +123,11 @@ void note_rewind(TopicState& next, const Situation& situation, const LocalTopic&
   next.history.rewound = promotion_history_of(situation, topic).last().id;
 }
 
-std::optional<std::string> order_to_follow(const PromotionHistory& own,
-                                           const PromotionHistory& theirs) {
-  const Term& copy = theirs.terms()[theirs.first_replaced()];
-  if (theirs.first_replaced() == 0 || own.place_of(copy.id) ||
-      verdict_on(own, theirs).action != Verdict::Action::kFailBack) {
-    return std::nullopt;
-  }
-  return std::string(kFollowsPrefix) + copy.id;
-}
-
 std::string spared_text(std::string_view where) {
   return "the topic " + std::string(where) +
          " is a copy, because its failover came after moldau link delete. After a test, delete "
          "that copy. The former writer fails back to it only if you repeat the failover with "
-         "--take-over, or give that writer a new link from the copy's cluster.";
+         "--take-over.";
 }
 
 std::string deletion_refusal(const metadata::Image& image, const LinkSpec& link,
@@ -146,7 +137,7 @@ std::string deletion_refusal(const metadata::Image& image, const LinkSpec& link,
     const std::string there =
         source.state.in<Open>()
             ? "the source still takes writes to it. If no client uses it, delete"
-            : "the source has only a copy of it. Delete";
+            : std::string(wire::link_remark::kOnlyACopy) + " Delete";
     return "The topic was deleted in this cluster, and " + there +
            " it there too, or bring it back with: moldau link undelete " + link.name + " --topic " +
            source.name.value();

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstddef>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -49,18 +48,6 @@ void note_new_term(TopicState& next, const Situation& situation, const LocalTopi
 // its partitions. Call it for the state change that orders the topic to truncate its diverged
 // records.
 void note_rewind(TopicState& next, const Situation& situation, const LocalTopic& topic);
-
-// Another cluster may have promoted its copy of a local topic independently of this cluster.
-// Creating a link to that cluster then orders the local topic to fail back, that is, to become a
-// mirror of the copy. The link stores the order as a setting: the key is this prefix and the id of
-// the copy's term in its promotion history, and the value is the topic's name. The format must not
-// change.
-inline constexpr std::string_view kFollowsPrefix = "ledger.follows.";
-// Returns the key of the link setting that orders a failback (see kFollowsPrefix). Returns
-// std::nullopt unless `theirs` is the history of an independent copy to which `own` could fail
-// back.
-[[nodiscard]] std::optional<std::string> order_to_follow(const PromotionHistory& own,
-                                                         const PromotionHistory& theirs);
 
 // Returns the advice to an operator for a promoted topic that has not replaced the topic it
 // mirrored, because its failover came after `moldau link delete`. `where` says where it was

@@ -4,9 +4,11 @@
 #include <set>
 #include <utility>
 
+#include "base/text.h"
 #include "links/description.h"
 #include "links/plan.h"
 #include "wire/link_commands.h"
+#include "wire/link_remarks.h"
 
 namespace moldau::links {
 namespace {
@@ -63,6 +65,26 @@ std::string access_obstacle(const wire::DescribeLinksResponse::Link& told) {
   return {};
 }
 
+// Empty if the range no longer matters to anybody.
+std::string harm_of(const base::TopicName& topic, const wire::DescribeLinksResponse::Skipped& range,
+                    base::Offset own_start, base::Offset source_start,
+                    const std::optional<LowestOffsets>& lowest) {
+  const std::string copy_again = " Delete the mirror to have it copied again.";
+  if (range.compacted) return "deleted keys may be back here." + copy_again;
+  if (source_start >= base::Offset(0) && source_start < range.end_offset)
+    return "the source has records there." + copy_again;
+  if (!lowest) return "the source does not tell whether its groups have passed them. Try again.";
+  const auto group = lowest->find({.topic = topic, .partition = range.partition});
+  if (group == lowest->end()) {
+    // A consumer without a group may still read up to the hole.
+    return own_start >= range.end_offset ? ""
+                                         : "no group shows that its consumers have passed them.";
+  }
+  if (group->second.first >= range.end_offset) return {};
+  return "the group " + group->second.second.value() +
+         " has not passed them. Reset or delete that group at the source.";
+}
+
 }  // namespace
 
 std::vector<Remark> switchover_obstacles(const std::vector<LocalTopic>& mirrors,
@@ -100,13 +122,31 @@ std::vector<Remark> topics_left_out(const std::vector<LocalTopic>& mirrors,
     if (!seen.matches || taken.contains(name)) continue;
     const auto described = shown.find(name);
     if (described == shown.end()) {
-      left.push_back({.topic = name, .reason = "The link has not begun to copy it."});
+      left.push_back({.topic = name, .reason = "The link has not begun to copy it. Try again."});
+    } else if (wire::link_remark::is_leftover(described->second->problem)) {
+      continue;
     } else if (described->second->state != wire::link_word::kStandby ||
                !described->second->problem.empty()) {
       left.push_back({.topic = name, .reason = state_and_problem(*described->second)});
     }
   }
   return left;
+}
+
+std::string doubt_of_skips(const ShownTopic& shown, const Offsets& own_starts,
+                           const Offsets& source_starts,
+                           const std::optional<LowestOffsets>& lowest) {
+  for (const auto& range : shown.skipped) {
+    const auto i = static_cast<std::size_t>(range.partition.value());
+    const std::string harm =
+        harm_of(shown.name, range, offset_at(own_starts, i),
+                i < source_starts.size() ? source_starts[i] : base::kNoOffset, lowest);
+    if (harm.empty()) continue;
+    return fmt::format("The link has skipped {}offsets {} to {} of partition {}, and {}",
+                       range.compacted ? "tombstones among " : "", range.from_offset.value(),
+                       range.end_offset.value() - 1, i, harm);
+  }
+  return {};
 }
 
 }  // namespace moldau::links

@@ -5,7 +5,9 @@
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "link_state/linked_topic.h"
@@ -49,5 +51,15 @@ struct SeenSource {
 [[nodiscard]] std::vector<Remark> topics_left_out(const std::vector<LocalTopic>& mirrors,
                                                   const wire::DescribeLinksResponse::Link& told,
                                                   const SeenSource& source);
+
+// For each partition, the lowest offset that a group has committed at the source, and that group.
+using LowestOffsets = std::map<base::TopicPartition, std::pair<base::Offset, base::GroupId>>;
+
+// Returns why a range that the link has skipped in `shown` bars a switchover, or an empty string.
+// `own_starts` and `source_starts` are log start offsets. `lowest` is std::nullopt if the source
+// has not told the offsets of its groups.
+[[nodiscard]] std::string doubt_of_skips(const wire::DescribeLinksResponse::Topic& shown,
+                                         const Offsets& own_starts, const Offsets& source_starts,
+                                         const std::optional<LowestOffsets>& lowest);
 
 }  // namespace moldau::links

@@ -156,6 +156,30 @@ TEST_F(Switchovers, LeaveOutWhatMatchesAndIsNotWrittenHere) {
   EXPECT_EQ(left[1].topic.value(), "new");
 }
 
+TEST(SkippedRange, BarsASwitchoverUntilEveryGroupHasPassedIt) {
+  using base::Offset;
+  wire::DescribeLinksResponse::Topic shown{.name = base::TopicName("t")};
+  shown.skipped.push_back(
+      {.partition = base::PartitionIndex(0), .from_offset = Offset(4), .end_offset = Offset(9)});
+  const auto group_at = [&](std::int64_t offset) {
+    LowestOffsets lowest;
+    lowest[{.topic = shown.name, .partition = base::PartitionIndex(0)}] = {Offset(offset),
+                                                                           base::GroupId("g")};
+    return lowest;
+  };
+  const auto doubt = [&](int own, int source, const std::optional<LowestOffsets>& lowest) {
+    return doubt_of_skips(shown, {Offset(own)}, {Offset(source)}, lowest);
+  };
+  EXPECT_EQ(doubt(0, 9, group_at(9)), "");
+  EXPECT_TRUE(doubt(0, 9, group_at(8)).contains("offsets 4 to 8 of partition 0, and the group g"));
+  EXPECT_TRUE(doubt(0, 8, group_at(9)).contains("the source has records"));
+  EXPECT_TRUE(doubt(9, 9, std::nullopt).contains("does not tell"));
+  EXPECT_TRUE(doubt(0, 9, LowestOffsets()).contains("no group"));
+  EXPECT_EQ(doubt(9, 9, LowestOffsets()), "") << "the mirror's own retention has passed it";
+  shown.skipped[0].compacted = true;
+  EXPECT_TRUE(doubt(9, 9, group_at(9)).contains("deleted keys"));
+}
+
 TEST(GroupPlan, OnlyWhatAConsumerHasCommittedInThisMirrorStandsAgainstTheSource) {
   using enum OffsetVerdict;
   const auto judge = [](std::int64_t wanted, const OffsetHere& here, std::int64_t before = -1) {

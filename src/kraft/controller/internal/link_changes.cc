@@ -47,6 +47,7 @@ LinkRecords change_link_itself(const View& view, const Context& context, const L
   if (auto error = view.admit(records, first, Claim::kAdministration); error.failed()) {
     return std::unexpected(std::move(error));
   }
+  view.add_link_notes(records, first);
   return records;
 }
 
