@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 
 #include "client/tier_admin.h"
+#include "config/protection.h"
 #include "link_state/promotion_history.h"
 #include "link_state/topic_state.h"
 #include "sim/scenario/balancer.h"
@@ -22,6 +23,7 @@ using namespace std::chrono_literals;
 constexpr int kHandovers = 3;
 constexpr std::uint64_t kSeedsPerRestore = 5;
 constexpr std::uint64_t kSeedsPerCompaction = 11;
+constexpr std::uint64_t kSeedsPerHold = 7;
 constexpr base::Duration kTwoCuts = 2200ms;  // with the time to take and to store one
 constexpr base::Duration kRestWithin = 40s;
 
@@ -55,6 +57,7 @@ class FailoverWorld {
   explicit FailoverWorld(const WorldOptions& options)
       : restores_(options.seed % kSeedsPerRestore == 0),
         compacts_(!restores_ && options.seed % kSeedsPerCompaction == 0),
+        held_(!restores_ && !compacts_ && options.seed % kSeedsPerHold == 3),
         regions_(options, failover_nodes(options.seed), failover_settings(restores_)),
         balancer_(
             world(), [this] { return backends(); }, rng().fork()),
@@ -89,6 +92,7 @@ class FailoverWorld {
     if (!regions_.heal()) return false;
     RegionSettings settings{{"internal.segment.bytes", one_of(rng(), {"3000", "100000"})}};
     if (restores_) settings.emplace_back("remote.storage.enable", "true");
+    if (held_) settings.emplace_back(config::kHoldsKey, "case");
     if (compacts_) {
       settings.emplace_back("cleanup.policy", "compact");
       settings.emplace_back("max.compaction.lag.ms", "2000");
@@ -331,6 +335,9 @@ class FailoverWorld {
     const broker::ImagePtr image = regions_.image(region);
     for (const auto& [topic_id, topic] : image->topics()) {
       if (topic->name.view().starts_with('_')) continue;
+      const auto& settings = image->configs(metadata::ResourceType::kTopic, topic->name.view());
+      if (held_ && !config::protection_of(settings).is_held())
+        return topic->name.value() + " has no hold";
       const bool is_side = !topics_.contains(topic->name.value());
       for (const auto& [index, partition] : topic->partitions) {
         const base::TopicPartition id{topic->name, index};
@@ -354,6 +361,7 @@ class FailoverWorld {
 
   bool restores_;
   bool compacts_;
+  bool held_;
   std::optional<Bucket> store_;  // outlives the brokers
   Regions regions_;
   std::size_t writer_ = 0;

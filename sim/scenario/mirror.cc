@@ -6,7 +6,9 @@
 
 #include "client/group_admin.h"
 #include "client/transactional_producer.h"
+#include "config/protection.h"
 #include "sim/scenario/linked_regions.h"
+#include "sim/scenario/operator_links.h"
 #include "sim/scenario/patient_client.h"
 #include "sim/scenario/plan.h"
 #include "sim/scenario/regions.h"
@@ -18,6 +20,7 @@ constexpr std::int32_t kMirroredPartitions = 2;
 constexpr std::size_t kFirstWriter = 0;
 constexpr std::size_t kSecondWriter = 1;
 constexpr std::size_t kBystander = 2;
+constexpr std::uint64_t kSeedsPerHeldMirror = 3;
 
 rt::Task<bool> leave_transaction_open(client::ClusterOptions options, rt::Loop* loop) {
   client::Cluster cluster(*loop, std::move(options));
@@ -34,7 +37,8 @@ rt::Task<bool> leave_transaction_open(client::ClusterOptions options, rt::Loop* 
 
 class MirrorWorld {
  public:
-  explicit MirrorWorld(const WorldOptions& options) : world_(options) {}
+  explicit MirrorWorld(const WorldOptions& options)
+      : world_(options), held_(options.seed % kSeedsPerHeldMirror == 0) {}
 
   WorldReport run() {
     static_cast<void>(world_.heal() && begin() && switch_over() && fail_over());
@@ -43,13 +47,12 @@ class MirrorWorld {
 
  private:
   bool begin() {
-    if (!world_.create_topic(kFirstWriter, topic_, kMirroredPartitions,
-                             {{"internal.segment.bytes", "3000"}})) {
-      return false;
-    }
+    RegionSettings settings{{"internal.segment.bytes", "3000"}};
+    if (held_) settings.emplace_back(config::kHoldsKey, "case");
+    if (!world_.create_topic(kFirstWriter, topic_, kMirroredPartitions, settings)) return false;
     world_.start_writer(kFirstWriter, RegionWriter{.topic = topic_, .may_meet_fence = true});
     if (!world_.run_for(std::chrono::seconds(2))) return false;
-    if (world_.rng().chance(1, 2) && !trim()) return false;
+    if (world_.rng().chance(1, 2) && !held_ && !trim()) return false;
     world_.start_writer(kFirstWriter, RegionWriter{.topic = topic_, .may_meet_fence = true});
     if (!world_.link(kSecondWriter, kFirstWriter, "mirror", {{"groups", ".*"}}) ||
         !world_.link(kFirstWriter, kSecondWriter, "mirror", {{"groups", ".*"}}) ||
@@ -76,6 +79,37 @@ class MirrorWorld {
     const auto done = world_.run(admin.delete_records(*info, {{base::PartitionIndex(0), end}}));
     world_.loop().mark("mirror begun above offset 0");
     return done.begin()->second.has_value() || world_.fail("records cannot be deleted");
+  }
+
+  // The mirror then has the last copy of the values that this returns.
+  std::set<std::string> trim_what_is_copied() {
+    std::set<std::string> values;
+    client::Admin admin(world_.cluster(kFirstWriter));
+    const auto info = world_.run(world_.cluster(kFirstWriter).topic(base::TopicName(topic_)));
+    const std::vector<ReplicaLog> copies = world_.logs(kSecondWriter, topic_, 1);
+    if (!info || copies.empty()) return values;
+    const base::Offset upto = copies.front().stable;
+    for (const LoggedRecord& one : copies.front().records) {
+      if (one.offset < upto) values.insert(one.value.value_or(""));
+    }
+    static_cast<void>(world_.run(admin.delete_records(*info, {{base::PartitionIndex(1), upto}})));
+    return values;
+  }
+
+  // The topic and its side topics, in every region.
+  bool keeps_hold() {
+    for (std::size_t region = 0; held_ && region < kRegions; ++region) {
+      const broker::ImagePtr image = world_.image(region);
+      if (image == nullptr) continue;
+      for (const auto& [id, topic] : image->topics()) {
+        const std::string_view name = topic->name.view();
+        const config::Values& settings = image->configs(metadata::ResourceType::kTopic, name);
+        if (!name.starts_with(topic_) || config::protection_of(settings).is_held()) continue;
+        return world_.fail(
+            fmt::format("protection: {} in {} has no hold", name, kRegionNames.at(region)));
+      }
+    }
+    return true;
   }
 
   bool is_prefix(std::size_t mirror, std::size_t source) {
@@ -143,15 +177,18 @@ class MirrorWorld {
         {{base::TopicName(topic_), base::PartitionIndex(1)}, logs.front().end}};
     client::GroupAdmin before(world_.cluster(kFirstWriter));
     if (!world_.run(before.commit(group, committed))) return world_.fail("a group cannot commit");
+    std::set<std::string> last_copies;
+    if (!held_ && world_.rng().chance(1, 2)) last_copies = trim_what_is_copied();
     // The producers go on, and find the topic fenced at some point.
     if (!world_.command(kSecondWriter, kFirstWriter, wire::LinkCommand::kSwitchover) ||
         !world_.run_for(up_to(world_.rng(), std::chrono::milliseconds(200))) ||
         !world_.disturb(2) ||
         !world_.await_state(kSecondWriter, kFirstWriter, topic_, wire::link_word::kPromoted) ||
         !world_.run_for(std::chrono::seconds(1)) || !world_.stop_writers() ||
-        !has_all({{kSecondWriter, topic_}}, "switchover")) {
+        !has_all({{kSecondWriter, topic_}}, "switchover") || !keeps_hold()) {
       return false;
     }
+    trimmed_.merge(last_copies);
     client::GroupAdmin after(world_.cluster(kSecondWriter));
     if (world_.run(after.committed(group)).value_or(std::vector<client::CommittedOffset>()) !=
         committed) {
@@ -182,10 +219,16 @@ class MirrorWorld {
       return false;
     }
     const std::string side = world_.status(kSecondWriter, kFirstWriter, topic_).side_topic;
-    return has_all({{kFirstWriter, topic_}, {kSecondWriter, side}}, "failover");
+    if (!has_all({{kFirstWriter, topic_}, {kSecondWriter, side}}, "failover") || !keeps_hold())
+      return false;
+    const auto equal = world_.run(
+        verdicts_of(&world_.cluster(kSecondWriter), {.into = kSecondWriter, .from = kFirstWriter}));
+    return !equal.contains(topic_) || equal.at(topic_) ||
+           world_.fail("verify: a mirror that has all records differs, it says");
   }
 
   Regions world_;
+  bool held_;
   std::string topic_ = "orders";
   std::set<std::string> trimmed_;
 };

@@ -37,6 +37,7 @@ WorldReport OperatorWorld::run() {
   if (world_.heal()) set_up();
   take_steps();
   if (!world_.failed()) end_stops();
+  if (!world_.failed() && rng().chance(1, 4)) protect();
   // A copy that went on wrongly may show it only with new records.
   for (const auto& [place, seen] : desk_.glance().topics) {
     if (!world_.failed() && seen.writable && !place.topic.contains('.')) write_to(place);
@@ -60,6 +61,8 @@ void OperatorWorld::set_up() {
     const bool compacted = compacts_ && rng().chance(1, 2);
     for (std::size_t region = 0; region < writers; ++region) {
       create({region, name}, partitions, compacted);
+      // A merge refuses two tables that both have records.
+      if (compacted && region > 0 && rng().chance(7, 8)) continue;
       if (rng().chance(2, 3) || model_.acknowledged() == 0) write_to({region, name});
     }
   }
@@ -87,7 +90,7 @@ void OperatorWorld::take_steps() {
     std::size_t weight;
   };
   using W = OperatorWorld;
-  constexpr std::array<Step, 29> kSteps = {{{&W::commit, 4},
+  constexpr std::array<Step, 30> kSteps = {{{&W::commit, 4},
                                             {&W::transact, 3},
                                             {&W::join, 1},
                                             {&W::create_topic, 2},
@@ -103,6 +106,7 @@ void OperatorWorld::take_steps() {
                                             {&W::restore, 2},
                                             {&W::elect_unclean, 3},
                                             {&W::fall_behind, 2},
+                                            {&W::stop_output, 2},
                                             {&W::create_link, 3},
                                             {&W::delete_link, 1},
                                             {&W::alter_link, 1},
@@ -115,7 +119,7 @@ void OperatorWorld::take_steps() {
                                             {&W::revoke_switchover, 1},
                                             {&W::rehearse, 2},
                                             {&W::fail_over, 4},
-                                            {&W::verify, 1}}};
+                                            {&W::verify, 2}}};
   // A world has only some kinds of step, so that these meet each other often.
   std::vector<void (OperatorWorld::*)()> drawn{&W::end_stops};
   for (const Step& step : kSteps) {

@@ -24,6 +24,32 @@ std::map<std::string, SeenCopy> concerned(const CommandScene& scene) {
   return topics;
 }
 
+// A switchover of it can lose nothing, so it needs no option.
+bool is_healthy_pair(const CommandScene& scene, const std::string& name, const SeenCopy& told) {
+  const SeenTopic& source = *scene.before.topic(scene.route.from, name);
+  const SeenTopic* copy = scene.before.topic(scene.route.into, name);
+  if (copy == nullptr || !told.skipped.empty() || copy->begins_behind(source)) return false;
+  const auto offset_at = [&](std::size_t region, std::size_t partition) {
+    const auto found = scene.before.offsets.find({{region, name}, partition});
+    return found == scene.before.offsets.end() ? -1 : found->second;
+  };
+  for (std::size_t i = 0; i < source.logs.size(); ++i) {
+    if (offset_at(scene.route.into, i) > offset_at(scene.route.from, i) &&
+        (scene.group->committed_in_mirror.contains({{scene.route.into, name}, i}) ||
+         !scene.group->committed_at.contains({{scene.route.from, name}, i}))) {
+      return false;
+    }
+  }
+  return true;
+}
+
+// A restored mirror may repeat the number of a revoked attempt. Its next attempt succeeds.
+bool may_count_as_revoked(const CommandScene& scene, const std::string& name) {
+  const SeenTopic* copy = scene.before.topic(scene.route.into, name);
+  return copy != nullptr && scene.model->was_restored(*copy) &&
+         scene.before.topic(scene.route.from, name)->lifted.contains(copy->id);
+}
+
 bool has_no_obstacle(const CommandScene& scene) {
   const std::map<std::string, SeenCopy> topics = concerned(scene);
   if (!scene.settled || scene.cut_off || scene.crashed || scene.impatient || topics.empty() ||
@@ -37,7 +63,9 @@ bool has_no_obstacle(const CommandScene& scene) {
            source != nullptr && source->writable && !source->merged &&
            !source->has_open_transaction() &&
            !scene.group->in_transaction.contains({scene.route.from, one.first}) &&
-           !scene.group->in_transaction.contains({scene.route.into, one.first});
+           !scene.group->in_transaction.contains({scene.route.into, one.first}) &&
+           !may_count_as_revoked(scene, one.first) &&
+           (scene.accepts_loss || is_healthy_pair(scene, one.first, one.second));
   });
 }
 
@@ -76,10 +104,14 @@ std::string wrong_offsets(const CommandScene& scene, const client::PromotedTopic
     const std::int64_t now = found == scene.after.offsets.end() ? -1 : found->second;
     // A group that has read further in the mirror is left alone, and so is any by a failover.
     const bool own = scene.group->committed_in_mirror.contains(here);
-    // A group whose offset the mirror has deleted begins at its first record.
-    const SeenTopic* copy = scene.after.topic(scene.route.into, topic.name.value());
-    if (copy != nullptr && i < copy->logs.size() && wanted < now && now == copy->logs[i].start)
+    // A group whose offset either side has deleted begins at that side's first record.
+    const auto begins_at = [&](const SeenTopic* side) {
+      return side != nullptr && i < side->logs.size() && now == side->logs[i].start;
+    };
+    if (wanted < now && (begins_at(scene.after.topic(scene.route.into, topic.name.value())) ||
+                         begins_at(scene.before.topic(scene.route.from, topic.name.value())))) {
       continue;
+    }
     if (now == wanted || (own && (now > wanted || older != base::kNever))) continue;
     return fmt::format("offsets: the group was at {} of {}-{} at the source, and is at {} here",
                        wanted, topic.name.value(), i, now);
@@ -104,21 +136,25 @@ void add_diverged(const CommandScene& scene, const std::string& name, SeenTopic&
   }
 }
 
-// What the mirror had, and the switchover has deleted because its source had, is no loss.
-void add_trimmed(const CommandScene& scene, const std::string& name, SeenTopic& copy) {
+// The skipped ranges that the source has deleted, and that the group there does not wait for.
+SeenCopy passed_by_group(const CommandScene& scene, const std::string& name) {
+  const SeenCopy* told = scene.before.copy(scene.route, name);
   const SeenTopic* source = scene.before.topic(scene.route.from, name);
-  const SeenTopic* mirror = scene.before.topic(scene.route.into, name);
-  if (source == nullptr || mirror == nullptr) return;
-  for (const SeenRecord& one : mirror->records) {
-    if (one.partition < source->logs.size() && one.offset < source->logs[one.partition].start)
-      copy.records.push_back(one);
+  SeenCopy passed;
+  if (told == nullptr || source == nullptr) return passed;
+  for (const SeenSkip& skip : told->skipped) {
+    if (skip.partition >= source->logs.size() || source->logs[skip.partition].start < skip.upto)
+      continue;
+    const auto group = scene.before.offsets.find({{scene.route.from, name}, skip.partition});
+    if (group == scene.before.offsets.end() || group->second >= skip.upto)
+      passed.skipped.push_back(skip);
   }
+  return passed;
 }
 
 std::string loss_in(const CommandScene& scene, const std::string& name, SeenTopic copy) {
   const bool gave_way = has_given_way(scene, name, copy);
   if (gave_way) add_diverged(scene, name, copy);
-  add_trimmed(scene, name, copy);
   for (const SentRecord& one : scene.racing) {
     if (name != scene.raced || !one.acknowledged || copy.compacted) continue;
     if (!copy.has(one.record.value)) return "it lacks " + one.record.value + ", written meanwhile";
@@ -133,10 +169,10 @@ std::string loss_in(const CommandScene& scene, const std::string& name, SeenTopi
       return "it begins behind " + one.value;
     }
   }
-  std::string wrong = scene.model->lack(*source, copy, name, {}, false);
+  std::string wrong = scene.model->lack(*source, copy, name, passed_by_group(scene, name), false);
   const SeenTopic* earlier = scene.before.topic(scene.route.from, name);
   if (wrong.empty() && scene.settled && earlier != nullptr) {
-    wrong = scene.model->lack(*earlier, copy, name, {}, false);
+    wrong = scene.model->lack(*earlier, copy, name, passed_by_group(scene, name), false);
   }
   if (!wrong.empty() || source->fence.empty() || gave_way) return wrong;
   return scene.model->conflict(*source, copy, name);
@@ -157,6 +193,8 @@ std::string silence_on_topics(const CommandScene& scene) {
 }
 
 std::string judge_switched(const CommandScene& scene, const client::SwitchoverClaims& claims) {
+  // Without a named loss the command exits with 0, which claims as much as its report can.
+  const bool whole = claims.nothing_lost || claims.losses.empty();
   for (const client::PromotedTopic& topic : claims.promoted) {
     if (topic.earlier) continue;
     const std::string& name = topic.name.value();
@@ -164,14 +202,14 @@ std::string judge_switched(const CommandScene& scene, const client::SwitchoverCl
     if (copy == nullptr || (scene.settled && !copy->writable)) {
       return "not promoted: " + name + " takes no writes after its switchover";
     }
-    std::string wrong = claims.nothing_lost ? loss_in(scene, name, *copy) : "";
+    std::string wrong = whole ? loss_in(scene, name, *copy) : "";
     if (!wrong.empty()) return "lost: nothing of " + name + " was lost, it says, but " + wrong;
     if (claims.offsets_carried && scene.settled) {
       wrong = wrong_offsets(scene, topic, claims.groups_left_out, base::kNever);
     }
     if (!wrong.empty()) return wrong;
   }
-  return claims.nothing_lost ? silence_on_topics(scene) : "";
+  return whole ? silence_on_topics(scene) : "";
 }
 
 std::string wrong_count(const CommandScene& scene, const client::FailedOverTopic& told,
@@ -197,7 +235,39 @@ std::string wrong_count(const CommandScene& scene, const client::FailedOverTopic
   return "";
 }
 
+std::string offset_beyond_end(const CommandScene& scene, const client::PromotedTopic& topic) {
+  for (std::size_t i = 0; i < topic.ends.size(); ++i) {
+    const auto found = scene.after.offsets.find({{scene.route.into, topic.name.value()}, i});
+    if (found == scene.after.offsets.end() || topic.ends[i] < base::Offset(0) ||
+        found->second <= topic.ends[i].value()) {
+      continue;
+    }
+    return fmt::format("ahead: the group is at {} of {}-{}, which the failover has ended at {}",
+                       found->second, topic.name.value(), i, topic.ends[i].value());
+  }
+  return "";
+}
+
 }  // namespace
+
+std::string judge_kept(const CommandScene& scene) {
+  for (const auto& [place, was] : scene.before.topics) {
+    const SeenTopic* is = scene.after.topic(place.region, place.topic);
+    if (is == nullptr || is->id != was.id) continue;
+    if (!is->keeps_protection_of(was)) {
+      return "protection: a command has taken a hold or a lock from " + place.text();
+    }
+    if (!scene.settled) continue;
+    if (is->writable && was.led && is->begins_behind(was)) {
+      return "deleted: a command has removed the first records of " + place.text();
+    }
+    if (was.writable && !is->writable && !scene.topics.empty() &&
+        !scene.topics.contains(place.topic)) {
+      return "gave way: a command for another topic has closed " + place.text();
+    }
+  }
+  return "";
+}
 
 bool is_refusal(const client::ClientError& error) {
   return error.code == wire::ErrorCode::kInvalidRequest ||
@@ -271,6 +341,7 @@ std::string judge_failover(const CommandScene& scene, const client::FailoverClai
     const SeenTopic* copy = scene.after.topic(scene.route.into, name);
     const SeenTopic* source = scene.before.topic(scene.route.from, name);
     if (copy == nullptr) return "not promoted: " + name + " is gone after its failover";
+    if (std::string wrong = offset_beyond_end(scene, told.topic); !wrong.empty()) return wrong;
     if (source == nullptr || !scene.model->follows(*copy, *source)) continue;
     std::string wrong = wrong_count(scene, told, *source);
     if (wrong.empty() && told.offsets_age && source->writable) {
@@ -288,6 +359,12 @@ std::string judge_verdict(const CommandScene& scene, const std::string& topic, b
   const SeenCopy* told = scene.before.copy(scene.route, topic);
   if (source == nullptr || copy == nullptr || told == nullptr) {
     return equal ? "verify: " + topic + " is equal, it says, but one side lacks it" : "";
+  }
+  // No record of these worlds is old enough for retention.
+  const std::string trimmed = scene.model->trimmed_from(*copy, *source);
+  if (equal && !trimmed.empty() && told->is_current() && !source->has_open_transaction() &&
+      !copy->has_open_transaction()) {
+    return "verify: " + topic + " is equal, it says, but the copy lacks " + trimmed;
   }
   if (scene.before.links.at(scene.route).merges) {
     // A source that ends before what was copied is a difference too, whatever its keys have.

@@ -36,8 +36,11 @@ struct CommandScene {
   bool cut_off = false;    // some regions, at some time during the command
   bool impatient = false;  // the command waits for nothing, as after Ctrl-C
   bool crashed = false;    // some node
+  bool accepts_loss = false;
 };
 
+// Of any command: it deletes no record, takes no protection, and moves no other topic's writer.
+[[nodiscard]] std::string judge_kept(const CommandScene& scene);
 // Of a command that was refused, or that only looks.
 [[nodiscard]] std::string judge_no_change(const CommandScene& scene);
 [[nodiscard]] std::string judge_switchover(

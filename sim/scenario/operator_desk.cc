@@ -9,7 +9,9 @@
 
 #include "client/group_admin.h"
 #include "config/link_settings.h"
+#include "config/protection.h"
 #include "config/residency.h"
+#include "link_state/state_texts.h"
 #include "rt/sleep.h"
 #include "sim/scenario/operator_links.h"
 #include "sim/scenario/plan.h"
@@ -89,6 +91,10 @@ RegionsView OperatorDesk::glance() const {
           .residency = std::string(config::text_at(settings, config::kResidencyKey)),
           .fence = std::string(config::text_at(settings, config::kLinkFenceKey)),
           .step = link.step,
+          .lifted = std::string(config::text_at(settings, links::texts::kLiftedKey)),
+          .holds = std::string(config::text_at(settings, config::kHoldsKey)),
+          .minimum = std::string(config::text_at(settings, config::kMinRetentionKey)),
+          .locked = settings.contains(config::kRetentionLockKey),
           .logs = std::vector<SeenLog>(topic->partitions.size())};
     }
   }

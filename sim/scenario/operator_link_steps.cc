@@ -22,8 +22,17 @@ constexpr int kLooksForFenceMax = 400;
 client::PromotionOrder order_for(const CommandScene& scene) {
   client::PromotionOrder order{.link = scene.route.name(), .wait = kPromotionWait};
   if (scene.impatient) order.wait = {};
+  order.accepts_loss = scene.accepts_loss;
   for (const std::string& name : scene.topics) order.topics.emplace_back(name);
   return order;
+}
+
+// For a command that nobody waits for.
+wire::ManageLinkRequest switchover_request(LinkRoute route, std::vector<base::TopicName> topics) {
+  auto request =
+      client::link_request(wire::LinkCommand::kSwitchover, route.name(), std::move(topics));
+  request.accepts_loss = true;
+  return request;
 }
 
 rt::Task<> note_its_end(rt::Task<> task, bool* ended) {
@@ -239,6 +248,7 @@ void OperatorWorld::play(CommandScene& scene, bool troubled,
   scene.after = desk_.glance();
   desk_.add_logs(scene.after);
   desk_.add_offsets(scene.after);
+  expect(judge_kept(scene));
   settled_ = settled_ && !scene.crashed;
 }
 
@@ -269,7 +279,9 @@ void OperatorWorld::switch_over() {
   const std::string& first = scene.topics.empty() ? *names_.begin() : *scene.topics.begin();
   if (view_.topic(route->from, first) != nullptr && rng().chance(2, 3)) scene.raced = first;
   scene.impatient = rng().chance(1, 2);
-  world_.note("switchover of " + route->text() + " " + pattern_of(scene.topics));
+  scene.accepts_loss = rng().chance(1, 2);
+  world_.note("switchover of " + route->text() + " " + pattern_of(scene.topics) +
+              (scene.accepts_loss ? ", which accepts a loss" : ""));
   client::ClientResult<client::SwitchoverClaims> claims;
   play(scene, rng().chance(1, 3), [&](client::Cluster* cluster) {
     claims = world_.run(client::switch_over(cluster, order_for(scene)));
@@ -294,6 +306,8 @@ void OperatorWorld::look_at_switchover() {
   if (!route || world_.failed()) return;
   CommandScene scene = scene_of(*route, any_selection(*route));
   if (view_.topic(route->from, *names_.begin()) != nullptr) scene.raced = *names_.begin();
+  // A dry run lists losses apart from obstacles.
+  scene.accepts_loss = true;
   world_.note("dry run of " + route->text() + " " + pattern_of(scene.topics));
   client::ClientResult<client::SwitchoverLook> seen;
   play(scene, false, [&](client::Cluster* cluster) {
@@ -308,7 +322,7 @@ void OperatorWorld::abandon_switchover() {
   const auto route = any_mirror_link();
   if (!route) return;
   CommandScene scene = scene_of(*route, {});
-  manage(route->into, client::link_request(wire::LinkCommand::kSwitchover, route->name()));
+  manage(route->into, switchover_request(*route, {}));
   note_promotion(scene, nullptr);
   if (rng().chance(1, 4)) return;
   pause(std::chrono::milliseconds(100));
@@ -343,10 +357,7 @@ void OperatorWorld::revoke_switchover() {
   const auto& [route, name] = *standby;
   const TopicAt source{route.from, name};
   const auto takes_writes = [&] { return desk_.glance().topics[source].writable; };
-  if (!manage(route.into, client::link_request(wire::LinkCommand::kSwitchover, route.name(),
-                                               {base::TopicName(name)}))) {
-    return;
-  }
+  if (!manage(route.into, switchover_request(route, {base::TopicName(name)}))) return;
   model_.promoted({route.into, name}, false);
   for (int looks = 0; looks < kLooksForFenceMax && takes_writes(); ++looks) {
     pause(std::chrono::milliseconds(5));
@@ -437,6 +448,8 @@ void OperatorWorld::fail_over() {
 }
 
 void OperatorWorld::verify() {
+  const auto copy = any_topic([](const SeenTopic& seen) { return !seen.writable || seen.merged; });
+  if (copy && rng().chance(1, 2)) trim_at(*copy);
   rest();
   for (const auto& [route, seen] : view_.links) {
     if (world_.failed()) return;

@@ -60,10 +60,6 @@ void OperatorModel::wrote(const RegionsView& view, const TopicAt& place,
 void OperatorModel::trimmed(const RegionsView& view, const TopicAt& place, std::size_t partition,
                             std::int64_t upto) {
   Life& known = life_of(view, place);
-  if (view.topics.at(place).writable) {
-    std::int64_t& highest = writers_trims_[{place.topic, partition}];
-    highest = std::max(highest, upto);
-  }
   for (const SeenRecord& one : view.topics.at(place).records) {
     if (one.partition != partition || one.offset >= upto) continue;
     known.held.erase(one.value);
@@ -178,6 +174,7 @@ void OperatorModel::accept(const RegionsView& view) {
     for (const SeenRecord& one : seen.records) known.held[one.value] = one;
     known.residency = seen.residency;
     known.writable = seen.writable;
+    if (seen.locked || !seen.holds.empty()) protected_[place] = seen;
   }
   for (const auto& [route, link] : view.links) {
     if (link.paused) continue;
@@ -206,12 +203,6 @@ OperatorModel::Stamp OperatorModel::promoted_at(const TopicAt& place) const {
   if (promoting_.contains(place)) return stamp_ + 1;
   const auto found = promoted_.find(place);
   return found == promoted_.end() ? 0 : found->second;
-}
-
-// A switchover repeats the trims of the writer.
-bool OperatorModel::repeats_trim(const TopicAt& place, const SeenRecord& record) const {
-  const auto trim = writers_trims_.find({place.topic, record.partition});
-  return trim != writers_trims_.end() && record.offset < trim->second && promoted_.contains(place);
 }
 
 // A promotion that the topic has mirrored belongs to its past. Any other may win, by its clock.
@@ -249,12 +240,22 @@ std::int64_t OperatorModel::end_at(const SeenTopic& topic, std::size_t partition
   return end;
 }
 
+std::string OperatorModel::trimmed_from(const SeenTopic& copy, const SeenTopic& source) const {
+  const std::map<std::string, std::string> table = source.table();
+  for (const SeenRecord& one : life(copy).trimmed) {
+    if (!one.committed || !source.has(one.value) || copy.has(one.value)) continue;
+    const auto last = table.find(one.key);
+    if (!copy.compacted ||
+        (last != table.end() && last->second == one.value && !copy.table().contains(one.key))) {
+      return record_text(one);
+    }
+  }
+  return "";
+}
+
 std::string OperatorModel::lack(const SeenTopic& source, const SeenTopic& copy,
                                 const std::string& name, const SeenCopy& told, bool merges) const {
   std::vector<SeenRecord> owed = source.records;
-  // A source that is a mirror still has what a writer has trimmed.
-  if (!source.writable && source.fence.empty())
-    std::erase_if(owed, [&](const SeenRecord& one) { return repeats_trim(life(copy).place, one); });
   if (follows(copy, source)) {
     // What the source has deleted since then was either copied, or its loss is reported.
     for (const SeenRecord& one : life(source).trimmed) {
@@ -319,7 +320,6 @@ std::string OperatorModel::vanished(const RegionsView& view) const {
           record.offset < now->logs[record.partition].start) {
         continue;
       }
-      if (repeats_trim(known.place, record)) continue;
       // A table that fails back is copied afresh, so its source has the rest for a while.
       const bool afresh = now != nullptr && compacted_.contains(name);
       const bool kept = std::ranges::any_of(view.topics, [&](const auto& other) {
@@ -366,6 +366,20 @@ std::string OperatorModel::gave_way(const RegionsView& view, const TopicAt& plac
   return "gave way: " + place.text() + " takes no writes, although nobody was to take it over";
 }
 
+std::string OperatorModel::unprotected(const RegionsView& view, const TopicAt& place) const {
+  const SeenTopic& seen = view.topics.at(place);
+  const auto before = protected_.find({place.region, place.topic.substr(0, place.topic.find('.'))});
+  if (before == protected_.end()) return "";
+  if (!is_derived_name(place.topic) && !seen.keeps_protection_of(before->second)) {
+    return "protection: " + place.text() + " has lost a hold, or its locked minimum has changed";
+  }
+  const bool is_new_tail = place.topic.contains(".diverged-") && !lives_.contains(seen.id);
+  if (is_new_tail && !seen.holds.contains(before->second.holds)) {
+    return "protection: " + place.text() + " lacks the holds of the topic whose records it has";
+  }
+  return "";
+}
+
 std::string OperatorModel::came_back(const RegionsView& view, const TopicAt& place) const {
   for (const SeenRecord& one : view.topics.at(place).records) {
     const Origin& origin = origins_.at(one.value);
@@ -398,6 +412,7 @@ std::string OperatorModel::wrong_copy(const RegionsView& view, LinkRoute route,
   if (!wrong.empty()) return wrong;
   if (merges) return tables_differ(view, route, name);
   if (copy->writable) return "it takes writes";
+  if (!copy->holds.contains(source->holds)) return "it lacks a hold of its source";
   // A mirror that is restored has forgotten its switchover, and must not lift that fence.
   if (source->is_fenced_for(*copy) && !life(*copy).restored)
     return "its source is still fenced for it";
@@ -467,6 +482,7 @@ std::string OperatorModel::judge(const RegionsView& view) const {
     if (std::string wrong = came_back(view, place); !wrong.empty()) return wrong;
     if (std::string wrong = circle_of_mirrors(view, place); !wrong.empty()) return wrong;
     if (std::string wrong = gave_way(view, place); !wrong.empty()) return wrong;
+    if (std::string wrong = unprotected(view, place); !wrong.empty()) return wrong;
   }
   for (const auto& [route, link] : view.links) {
     for (const auto& [name, told] : link.topics) {

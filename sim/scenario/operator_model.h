@@ -63,6 +63,9 @@ class OperatorModel {
   // Of what was written to that very topic and acknowledged before `time`.
   [[nodiscard]] std::int64_t end_at(const SeenTopic& topic, std::size_t partition,
                                     base::Instant time) const;
+  [[nodiscard]] bool was_restored(const SeenTopic& topic) const { return life(topic).restored; }
+  // A record of the source that the operator has trimmed from the copy; empty without one.
+  [[nodiscard]] std::string trimmed_from(const SeenTopic& copy, const SeenTopic& source) const;
   [[nodiscard]] std::uint64_t acknowledged() const { return acknowledged_; }
 
  private:
@@ -95,7 +98,6 @@ class OperatorModel {
   [[nodiscard]] const Life& life(const SeenTopic& topic) const;
   [[nodiscard]] bool holds(const SeenTopic& topic, const std::string& name,
                            const SeenRecord& record) const;
-  [[nodiscard]] bool repeats_trim(const TopicAt& place, const SeenRecord& record) const;
   [[nodiscard]] Stamp promoted_at(const TopicAt& place) const;
   [[nodiscard]] bool may_have_successor(const Life& known) const;
   void forget_following(const std::string& topic);
@@ -103,6 +105,7 @@ class OperatorModel {
   [[nodiscard]] std::string vanished(const RegionsView& view) const;
   [[nodiscard]] std::string misplaced(const RegionsView& view, const TopicAt& place) const;
   [[nodiscard]] std::string gave_way(const RegionsView& view, const TopicAt& place) const;
+  [[nodiscard]] std::string unprotected(const RegionsView& view, const TopicAt& place) const;
   [[nodiscard]] std::string came_back(const RegionsView& view, const TopicAt& place) const;
   [[nodiscard]] std::string wrong_copy(const RegionsView& view, LinkRoute route,
                                        const std::string& name) const;
@@ -113,13 +116,12 @@ class OperatorModel {
 
   Stamp stamp_ = 0;
   std::uint64_t acknowledged_ = 0;
-  std::map<std::string, Origin> origins_;  // by value
-  std::map<std::string, Life> lives_;      // by topic id
-  std::set<std::string> destroyed_;        // values that the operator has taken from some topic
-  // By topic and partition: the highest offset up to which a writer was trimmed.
-  std::map<std::pair<std::string, std::size_t>, std::int64_t> writers_trims_;
-  TopicSet compacted_;         // at some time, in some region
-  std::set<TopicAt> allowed_;  // at some time since the last rest
+  std::map<std::string, Origin> origins_;   // by value
+  std::map<std::string, Life> lives_;       // by topic id
+  std::set<std::string> destroyed_;         // values that the operator has taken from some topic
+  std::map<TopicAt, SeenTopic> protected_;  // at the last rest
+  TopicSet compacted_;                      // at some time, in some region
+  std::set<TopicAt> allowed_;               // at some time since the last rest
   std::map<TopicAt, Stamp> promoted_;
   std::set<TopicAt> promoting_;
   std::set<TopicAt> rehearsing_;

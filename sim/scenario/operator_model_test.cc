@@ -253,6 +253,8 @@ TEST_F(OperatorClaimsTest, NothingIsLostOnlyWhenTheMirrorHasAll) {
   write(eu, "c");
   EXPECT_EQ(rule_of(judge_switchover(switched(), done)), "lost");
   done.nothing_lost = false;
+  EXPECT_EQ(rule_of(judge_switchover(switched(), done)), "lost") << "it exits with 0";
+  done.losses = {"It lacks a record."};
   EXPECT_EQ(judge_switchover(switched(), done), "");
 }
 
@@ -262,21 +264,42 @@ TEST_F(OperatorClaimsTest, AMirrorThatBeginsBehindItsSourceHasNotAll) {
   view.topics[uk].logs[0].start = 2;
   EXPECT_EQ(broken(), "");
   EXPECT_EQ(rule_of(judge_switchover(switched(), done)), "lost");
+  EXPECT_EQ(rule_of(judge_verdict(switched(), "bets", true)), "verify");
+  EXPECT_EQ(judge_verdict(switched(), "bets", false), "");
 }
 
-TEST_F(OperatorClaimsTest, ATrimmedRecordIsLostOnlyIfTheMirrorNeverHadIt) {
-  const auto trim_and_switch = [&](std::int64_t upto) {
-    model.trimmed(view, eu, 0, upto);
-    view.topics[eu].records.clear();
-    view.topics[eu].logs[0].start = upto;
-    CommandScene scene = switched();
-    scene.after.topics[uk].records.clear();
-    scene.after.topics[uk].logs[0].start = scene.after.topics[uk].logs[0].end = upto;
-    return rule_of(judge_switchover(scene, done));
-  };
-  EXPECT_EQ(trim_and_switch(2), "");
-  write(eu, "c");
-  EXPECT_EQ(trim_and_switch(3), "lost");
+TEST_F(OperatorClaimsTest, APromotionRepeatsNoTrim) {
+  model.trimmed(view, eu, 0, 2);
+  view.topics[eu].records.clear();
+  view.topics[eu].logs[0].start = 2;
+  CommandScene scene = switched();
+  EXPECT_EQ(judge_kept(scene), "");
+  scene.after.topics[uk].records.clear();
+  scene.after.topics[uk].logs[0].start = 2;
+  EXPECT_EQ(rule_of(judge_kept(scene)), "deleted");
+  model.promoted(uk, true);
+  EXPECT_EQ(rule_of(model.judge(scene.after)), "vanished");
+}
+
+TEST_F(OperatorClaimsTest, AHoldStaysAndALockedMinimumDoesNotChange) {
+  view.topics[eu].holds = "case";
+  EXPECT_EQ(broken(), "wrong copy");
+  SeenTopic& mirror = view.topics[uk];
+  mirror.holds = "case";
+  mirror.minimum = "5";
+  mirror.locked = true;
+  model.accept(view);
+  EXPECT_EQ(broken(), "");
+  CommandScene scene = switched();
+  scene.after.topics[uk].holds.clear();
+  EXPECT_EQ(rule_of(judge_kept(scene)), "protection");
+  mirror.minimum = "50";
+  EXPECT_EQ(broken(), "protection");
+}
+
+TEST_F(OperatorClaimsTest, NoOffsetLiesBeyondTheEndOfAFailover) {
+  view.offsets = {{{uk, 0}, 3}};
+  EXPECT_EQ(rule_of(judge_failover(switched(), {.promoted = {{.topic = bets}}})), "ahead");
 }
 
 TEST_F(OperatorClaimsTest, ASideTopicCountsOnlyAfterThePromotedTopicHasGivenWay) {

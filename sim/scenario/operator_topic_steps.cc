@@ -9,6 +9,7 @@
 #include "client/group_admin.h"
 #include "client/settings_admin.h"
 #include "client/topic_fork.h"
+#include "config/protection_rules.h"
 #include "config/residency.h"
 #include "sim/scenario/operator_world.h"
 #include "sim/scenario/plan.h"
@@ -20,6 +21,8 @@ namespace {
 
 // Until all nodes of a region have heard of a change.
 constexpr base::Duration kMetadataTime = std::chrono::milliseconds(100);
+// Two cuts, and a copy of the offsets that they cover.
+constexpr base::Duration kOffsetsCopyTime = std::chrono::seconds(3);
 
 bool takes_writes(const SeenTopic& topic) { return topic.writable; }
 
@@ -134,7 +137,7 @@ void OperatorWorld::alter_residency() {
   settled_ = false;
 }
 
-void OperatorWorld::trim_at(const TopicAt& place) {
+void OperatorWorld::trim_at(const TopicAt& place, bool wholly) {
   look();
   const SeenTopic* seen = view_.topic(place.region, place.topic);
   if (seen == nullptr) return;
@@ -143,7 +146,7 @@ void OperatorWorld::trim_at(const TopicAt& place) {
   const auto info = world_.run(client.get()->topic(base::TopicName(place.topic)));
   for (std::size_t i = 0; info && i < std::min(seen->logs.size(), info->partitions.size()); ++i) {
     const SeenLog& log = seen->logs[i];
-    const std::int64_t upto = rng().chance(1, 2) ? log.end : rng().between(0, log.end);
+    const std::int64_t upto = wholly || rng().chance(1, 2) ? log.end : rng().between(0, log.end);
     world_.note(fmt::format("partition {} of {} is trimmed to {}", i, place.text(), upto));
     const auto done = world_.run(
         admin.delete_records(*info, {{partition_at(place, i).partition, base::Offset(upto)}}));
@@ -196,24 +199,29 @@ void OperatorWorld::write() {
   }
 }
 
+bool OperatorWorld::commit_at(const TopicAt& place, std::size_t partition, std::int64_t offset) {
+  BriefClient client(world_, place.region);
+  client::GroupAdmin admin(*client.get());
+  if (!world_.run(admin.commit(base::GroupId(std::string(kOperatorsGroup)),
+                               {{partition_at(place, partition), base::Offset(offset)}}))) {
+    return false;
+  }
+  world_.note(
+      fmt::format("the group commits {} for partition {} of {}", offset, partition, place.text()));
+  group_.committed_at[{place, partition}] = world_.world().now();
+  if (!view_.topics.at(place).writable) group_.committed_in_mirror.insert({place, partition});
+  mark("offset committed");
+  return true;
+}
+
 // Any offset of the log, so half of the commits are resets.
 void OperatorWorld::commit() {
   look();
   const auto place = any_topic(rng().chance(5, 6) ? takes_writes : TopicTest());
   if (!place) return;
   const SeenTopic& seen = view_.topics.at(*place);
-  BriefClient client(world_, place->region);
-  client::GroupAdmin admin(*client.get());
   for (std::size_t i = 0; i < seen.logs.size(); ++i) {
-    const base::Offset offset(rng().between(0, seen.logs[i].end));
-    const auto done = world_.run(admin.commit(base::GroupId(std::string(kOperatorsGroup)),
-                                              {{partition_at(*place, i), offset}}));
-    if (!done) continue;
-    world_.note(fmt::format("the group commits {} for partition {} of {}", offset.value(), i,
-                            place->text()));
-    group_.committed_at[{*place, i}] = world_.world().now();
-    if (!seen.writable) group_.committed_in_mirror.insert({*place, i});
-    mark("offset committed");
+    commit_at(*place, i, rng().between(0, seen.logs[i].end));
   }
 }
 
@@ -361,6 +369,70 @@ void OperatorWorld::fall_behind() {
     if (rng().chance(2, 3)) trim_at({route->from, name});
   }
   if (pauses) resume(*route);
+}
+
+void OperatorWorld::stop_output() {
+  const auto standby = any_standby();
+  if (!standby) return;
+  const auto& [route, name] = *standby;
+  const TopicAt input{route.from, name};
+  std::string output;
+  for (const auto& [other, told] : view_.links.at(route).topics) {
+    const SeenTopic* source = view_.topic(route.from, other);
+    if (other != name && told.is_current() && source != nullptr && source->writable) output = other;
+  }
+  if (output.empty()) return;
+  desk_.add_offsets(view_);
+  RegionsView before = view_;
+  if (!manage(route.into, client::link_request(wire::LinkCommand::kPause, route.name()))) return;
+  static_cast<void>(world_.run_for(std::chrono::milliseconds(600)));
+  write_to(input);
+  write_to({route.from, output});
+  trim_at({route.from, output}, true);
+  std::map<GroupSpot, std::int64_t> ahead;
+  for (std::size_t i = 0; i < before.topics.at(input).logs.size(); ++i) {
+    const std::int64_t end = view_.topics.at(input).logs.at(i).end;
+    const GroupSpot here{{route.into, name}, i};
+    if (end > std::max(before.topics.at(input).logs[i].end, before.offsets[here]) &&
+        commit_at(input, i, end)) {
+      ahead[here] = end;
+    }
+  }
+  resume(route);
+  static_cast<void>(world_.run_for(kOffsetsCopyTime));
+  rest();
+  const SeenCopy* told = view_.copy(route, output);
+  if (told == nullptr || told->state != wire::link_word::kStopped || ahead.empty()) return;
+  desk_.add_offsets(view_);
+  for (const auto& [spot, offset] : ahead) {
+    if (view_.offsets[spot] != offset) continue;
+    expect(fmt::format("ahead: the group is at {} of {}, although {} lacks its output", offset,
+                       spot.place.text(), output));
+  }
+  mark("offsets wait for a stop");
+}
+
+void OperatorWorld::protect() {
+  const auto standby = any_standby();
+  if (!standby) return;
+  const TopicAt source{standby->first.from, standby->second};
+  const TopicAt copy{standby->first.into, standby->second};
+  const std::string day = std::to_string(config::kLockedBackdatingMax.count());
+  const auto set = [this](const TopicAt& place, std::string_view key, std::string value) {
+    settled_ = false;
+    return set_topic(world_, place, key, std::move(value));
+  };
+  if (!set(source, config::kHoldsKey, "case") || !set(source, config::kBackdatingKey, day)) return;
+  rest();
+  if (!set(copy, config::kMinRetentionKey, day) || !set(copy, config::kRetentionLockKey, "true"))
+    return;
+  rest();
+  set(source, config::kMinRetentionKey, day + "0");
+  rest();
+  mark("protected");
+  if (world_.failed()) return;
+  if (rng().chance(1, 2)) return switch_over();
+  fail_over();
 }
 
 }  // namespace moldau::sim

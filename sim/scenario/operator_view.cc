@@ -16,6 +16,18 @@ bool SeenTopic::has_open_transaction() const {
   return std::ranges::any_of(logs, [](const SeenLog& log) { return log.stable < log.end; });
 }
 
+bool SeenTopic::keeps_protection_of(const SeenTopic& earlier) const {
+  return holds.contains(earlier.holds) &&
+         (!earlier.locked || (locked && minimum == earlier.minimum));
+}
+
+bool SeenTopic::begins_behind(const SeenTopic& other) const {
+  for (std::size_t i = 0; i < std::min(logs.size(), other.logs.size()); ++i) {
+    if (logs[i].start > other.logs[i].start) return true;
+  }
+  return false;
+}
+
 std::map<std::string, std::string> SeenTopic::table() const {
   std::map<std::string, std::string> last;
   for (const SeenRecord& one : records) {
@@ -72,9 +84,10 @@ std::string RegionsView::unrest() const {
       const SeenTopic* own = topic(route.into, name);
       const bool waits =
           link.merges && own != nullptr && own->compacted && own->has_open_transaction();
-      // No mirror begins while its source is a mirror that is not whole.
+      // No mirror begins, or turns to a source, while that is a mirror that is not whole.
       const SeenTopic* source = topic(route.from, name);
-      const bool unborn = own == nullptr && source != nullptr && !source->writable;
+      const bool unborn = (own == nullptr || told.problem.contains("not whole yet")) &&
+                          source != nullptr && !source->writable;
       // A restore may open a transaction again, behind which the source shows a merge nothing.
       const bool hidden = link.merges && source != nullptr && source->has_open_transaction();
       if (idle || told.is_current() ||

@@ -42,6 +42,10 @@ struct SeenTopic {
   std::string residency;
   std::string fence;      // as it is stored, with the id of the mirror that has set it
   std::int64_t step = 0;  // a fence raises it, and so does its end
+  std::string lifted;     // the last fence that `link forget` has lifted
+  std::string holds;
+  std::string minimum;
+  bool locked = false;
   std::vector<SeenLog> logs;
   std::vector<SeenRecord> records;  // by partition and offset
 
@@ -50,6 +54,9 @@ struct SeenTopic {
     return fence.contains(mirror.id);
   }
   [[nodiscard]] bool has_open_transaction() const;
+  // Nobody in these worlds releases a hold, or changes a minimum after locking it.
+  [[nodiscard]] bool keeps_protection_of(const SeenTopic& earlier) const;
+  [[nodiscard]] bool begins_behind(const SeenTopic& other) const;
   // The last committed value of each key.
   [[nodiscard]] std::map<std::string, std::string> table() const;
 };

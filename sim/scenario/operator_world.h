@@ -47,7 +47,8 @@ class OperatorWorld {
   void create(const TopicAt& place, std::size_t partitions, bool compacted);
   void remove(const TopicAt& place);
   void write_to(const TopicAt& place);
-  void trim_at(const TopicAt& place);
+  void trim_at(const TopicAt& place, bool wholly = false);
+  bool commit_at(const TopicAt& place, std::size_t partition, std::int64_t offset);
   void write();
   void commit();
   void transact();
@@ -66,6 +67,10 @@ class OperatorWorld {
   void elect_unclean();
   // The source takes records and loses some while a link is away.
   void fall_behind();
+  // A job commits its offsets after it has written records that the mirror of its output lacks.
+  void stop_output();
+  // A hold and a lock, and then a promotion. It comes last, since nothing ends a lock.
+  void protect();
 
   // --- operator_link_steps.cc: links
   bool manage(std::size_t region, const wire::ManageLinkRequest& request);
