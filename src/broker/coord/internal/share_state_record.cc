@@ -67,6 +67,29 @@ std::expected<std::optional<ShareStateRecord>, std::string> read_state_as(
   return record;
 }
 
+// `stored` is combined. A queue with a stuck key has thousands of batches, and a write changes few,
+// so only those that it touches are combined again.
+void add_batches(std::vector<StateBatch>& stored, const std::vector<StateBatch>& added,
+                 base::Offset start) {
+  const std::vector<StateBatch> changes = combine_batches(added, start);
+  std::vector<StateBatch> touched = changes;
+  auto change = changes.begin();
+  std::size_t kept = 0;
+  for (const StateBatch& batch : stored) {
+    while (change != changes.end() && change->last + 1 < batch.first) ++change;
+    if (batch.first < start || (change != changes.end() && change->first <= batch.last + 1)) {
+      touched.push_back(batch);
+    } else {
+      stored[kept++] = batch;
+    }
+  }
+  stored.resize(kept);
+  touched = combine_batches(touched, start);
+  std::vector<StateBatch> all(kept + touched.size());
+  std::ranges::merge(stored, touched, all.begin(), {}, &StateBatch::first, &StateBatch::first);
+  stored = std::move(all);
+}
+
 }  // namespace
 
 std::optional<StoredShareState> state_after(const StoredShareState* before,
@@ -81,15 +104,15 @@ std::optional<StoredShareState> state_after(const StoredShareState* before,
             .created = record.created,
             .written = record.written,
             .needed_from = at};
+    next.state.batches = combine_batches(told.batches, told.start_offset);
   } else {
     next = *before;
     if (next.updates < INT32_MAX) ++next.updates;
     if (told.start_offset != base::kNoOffset) next.state.start_offset = told.start_offset;
     if (told.leader_epoch != base::kNoLeaderEpoch) next.state.leader_epoch = told.leader_epoch;
     next.state.delivery_complete_count = told.delivery_complete_count;
-    next.state.batches.insert(next.state.batches.end(), told.batches.begin(), told.batches.end());
+    add_batches(next.state.batches, told.batches, next.state.start_offset);
   }
-  next.state.batches = combine_batches(next.state.batches, next.state.start_offset);
   next.leader_fence = told.leader_epoch;
   if (before != nullptr) next.leader_fence = std::max(next.leader_fence, before->leader_fence);
   return next;

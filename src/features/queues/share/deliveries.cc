@@ -23,6 +23,9 @@ constexpr base::Offset kNoEnd{std::numeric_limits<std::int64_t>::max()};
 // Under an order, keys that are ahead wait for a record that a member has had for less than this.
 constexpr base::Duration kJustAcquiredTime = std::chrono::milliseconds(50);
 
+// A horizon stays until so many ranges have gone, or each finished record would cost a far read.
+constexpr std::size_t kRangesToEndHorizon = 500;
+
 // Holds the inherited locks. No request has an empty member id, and no session has this id.
 const std::shared_ptr<const Holder>& earlier_holder() {
   static const auto kHolder =
@@ -226,7 +229,7 @@ void Deliveries::set_rules(const Rules& rules) {
         range.deadline + (rules.backoff_after(range.count) - rules_.backoff_after(range.count));
   }
   if (rules.ordered != rules_.ordered || rules.delay.has_value() != rules_.delay.has_value()) {
-    schedule_ = {};
+    clear_schedule();
   }
   rules_ = rules;
   tidy();
@@ -267,8 +270,59 @@ std::optional<base::Offset> Deliveries::next_offset(base::Offset from) const {
 
 template <class Item, class Change>
 void Deliveries::change_ranges(std::span<const Item> items, Change change) {
+  unfold(items);
   split_ranges(items, change);
   tidy();
+}
+
+template <class Item>
+void Deliveries::unfold(std::span<const Item> items) {
+  if (folded_.empty()) return;
+  std::vector<StoredRange> back;
+  for (const Item& item : items) {
+    auto folded = folded_.lower_bound(item.offsets.first);
+    while (folded != folded_.end() && folded->second.offsets.first <= item.offsets.end) {
+      back.push_back(folded->second);
+      folded = folded_.erase(folded);
+    }
+  }
+  if (back.empty()) return;
+  std::ranges::sort(back, {}, [](const StoredRange& range) { return range.offsets.first; });
+  split_ranges<StoredRange>(back, [this](Range& range, const StoredRange& finished) {
+    ASSERT(range.is_untouched());
+    range.state = finished.state;
+    range.count = finished.count;
+    folded_offsets_ -= range.size();
+  });
+}
+
+void Deliveries::fold() {
+  if (!rules_.is_scheduled() || std::ssize(ranges_) <= 2 * rules_.locks_max) return;
+  std::int64_t unfinished = 0;
+  std::size_t kept = 0;
+  for (std::size_t i = 0; i < ranges_.size(); ++i) {
+    Range& range = ranges_[i];
+    const Offsets offsets{range.first, range.end};
+    if (!is_complete(range.state)) {
+      unfinished += range.size();
+    } else if (unfinished >= rules_.locks_max && kept > 0 && ranges_[kept - 1].is_untouched() &&
+               i + 1 < ranges_.size() && ranges_[i + 1].is_untouched() &&
+               range.version <= stored_version_ && range.end <= schedule_.end() &&
+               !schedule_.reaches_into(offsets)) {
+      folded_.emplace(range.end, StoredRange{offsets, range.state, range.count});
+      folded_offsets_ += range.size();
+      ranges_[kept - 1].end = ranges_[++i].end;
+      continue;
+    }
+    if (kept++ != i) ranges_[kept - 1] = std::move(range);
+  }
+  ranges_.resize(kept);
+}
+
+void Deliveries::clear_schedule() {
+  const std::array all{Span{{start_, kNoEnd}}};
+  unfold<Span>(all);
+  schedule_ = {};
 }
 
 template <class Item, class Change>
@@ -332,7 +386,7 @@ void Deliveries::learn(const Outline& outline, std::size_t runs_max) {
 }
 
 void Deliveries::forget_outlines() {
-  schedule_ = {};
+  clear_schedule();
   tidy();
 }
 
@@ -518,7 +572,7 @@ void Deliveries::await(Offsets offsets) {
 
 bool Deliveries::stop_awaiting(base::Offset from) {
   if (awaited_upto_ <= from) return false;
-  schedule_ = {};
+  clear_schedule();
   const std::array decided{Span{{from, awaited_upto_}}};
   change_ranges<Span>(decided, [](Range& range, const Span&) { range.awaited = false; });
   touch();
@@ -547,7 +601,7 @@ void Deliveries::archive(std::span<const DeadLetters> letters) {
 
 Stored Deliveries::unstored() const {
   Stored stored{.start = start_, .complete = 0, .ranges = {}};
-  std::int64_t complete = 0;
+  std::int64_t complete = folded_offsets_;
   for (const Range& range : ranges_) {
     if (is_complete(range.state)) complete += range.size();
     if (range.version <= stored_version_) continue;
@@ -579,10 +633,12 @@ bool Deliveries::is_behind(const Stored& stored) const {
   for (const StoredRange& range : disjoint_ranges(stored)) {
     if (!is_settled(range.state)) continue;
     if (range.offsets.end > end()) return true;
-    for (base::Offset at = std::max(range.offsets.first, start_); at < range.offsets.end;
-         at = own->end) {
+    for (base::Offset at = std::max(range.offsets.first, start_); at < range.offsets.end;) {
       while (own->end <= at) ++own;
-      if (!is_settled(own->state)) return true;
+      const auto folded = folded_.upper_bound(at);
+      const bool is_folded = folded != folded_.end() && folded->second.offsets.contains(at);
+      if (!is_folded && !is_settled(own->state)) return true;
+      at = is_folded ? folded->first : own->end;
     }
   }
   return false;
@@ -642,7 +698,9 @@ void Deliveries::make_plan() {
 // Letters that wait count too, since they are what may have piled up.
 void Deliveries::find_horizon() {
   horizon_.reset();
-  if (stored_ranges_ < kStoredRangesMax && !short_of_memory_) return;
+  has_too_many_ranges_ =
+      stored_ranges_ + (has_too_many_ranges_ ? kRangesToEndHorizon : 0) >= kStoredRangesMax;
+  if (!has_too_many_ranges_ && !short_of_memory_) return;
   std::int64_t room = rules_.locks_max;
   for (const Range& range : ranges_) {
     if (is_complete(range.state) || range.awaited) continue;
@@ -661,12 +719,12 @@ void Deliveries::join_ranges() {
   has_retries_ = false;
   awaited_upto_ = base::Offset(0);
   wake_at_ = base::kNever;
-  while (!ranges_.empty() && ranges_.back().state == State::kAvailable &&
-         ranges_.back().count == 0 && !ranges_.back().awaited) {
+  const base::Offset folded_end = folded_.empty() ? start_ : folded_.rbegin()->first;
+  while (!ranges_.empty() && ranges_.back().is_untouched() && ranges_.back().first >= folded_end) {
     ranges_.pop_back();
   }
   std::size_t kept = 0;
-  stored_ranges_ = 0;
+  stored_ranges_ = folded_.size();
   for (Range& range : ranges_) {
     if (kept == 0 && is_complete(range.state)) {
       start_ = range.end;
@@ -694,6 +752,7 @@ void Deliveries::join_ranges() {
 void Deliveries::tidy() {
   for (;;) {
     join_ranges();
+    fold();
     find_horizon();
     make_plan();
     if (plan_.empty.empty()) return;
@@ -701,8 +760,10 @@ void Deliveries::tidy() {
     gaps.reserve(plan_.empty.size());
     for (const Offsets& offsets : plan_.empty) gaps.push_back({offsets});
     if (end() < gaps.back().offsets.end) ranges_.push_back({end(), gaps.back().offsets.end});
-    split_ranges<Span>(gaps,
-                       [this](Range& range, const Span&) { settle(range, State::kArchived); });
+    unfold<Span>(gaps);
+    split_ranges<Span>(gaps, [this](Range& range, const Span&) {
+      if (range.state == State::kAvailable) settle(range, State::kArchived);
+    });
   }
 }
 

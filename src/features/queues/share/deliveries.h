@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -132,6 +133,7 @@ class Deliveries {
   [[nodiscard]] std::size_t stored_ranges() const { return stored_ranges_; }
   // While that holds, there is a horizon also below kStoredRangesMax. True when it has changed.
   bool set_short_of_memory(bool is_short);
+  [[nodiscard]] bool is_short_of_memory() const { return short_of_memory_; }
   [[nodiscard]] std::int64_t locked() const { return locked_; }
   [[nodiscard]] std::int64_t archiving() const { return archiving_; }
   [[nodiscard]] base::Instant wake_at() const { return wake_at_; }
@@ -212,6 +214,9 @@ class Deliveries {
 
     [[nodiscard]] std::int64_t size() const { return end - first; }
     [[nodiscard]] bool has_no_record() const { return state == State::kArchived && count == 0; }
+    [[nodiscard]] bool is_untouched() const {
+      return state == State::kAvailable && count == 0 && !awaited;
+    }
     [[nodiscard]] bool backs_off() const {
       return state == State::kAvailable && deadline != base::kNever;
     }
@@ -240,9 +245,14 @@ class Deliveries {
   void join_ranges();
   void count(const Range& range);
   void find_horizon();
-  // Calls change(part, item) as change_ranges() does, and leaves tidy() to the caller.
+  // As change_ranges(), but it leaves tidy() to the caller.
   template <class Item, class Change>
   void split_ranges(std::span<const Item> items, Change change);
+  void fold();
+  // Puts back the folded ranges that overlap or touch an item's offsets.
+  template <class Item>
+  void unfold(std::span<const Item> items);
+  void clear_schedule();
   [[nodiscard]] std::vector<Unfinished> unfinished_among(Offsets offsets) const;
   void make_plan();
 
@@ -250,6 +260,11 @@ class Deliveries {
   base::Offset start_;
   base::Offset log_start_{0};
   std::vector<Range> ranges_;  // from start_ on, without gaps
+  // Finished and stored ranges far behind a record that waits, by their end. ranges_ shows each as
+  // an inner part of an untouched range, so that no pass pays for it. No plan offers its offsets,
+  // since the schedule knows that they have no unfinished record.
+  std::map<base::Offset, StoredRange> folded_;
+  std::int64_t folded_offsets_ = 0;
   std::uint64_t version_ = 0;
   std::uint64_t stored_version_ = 0;
   Tally tally_;
@@ -257,6 +272,7 @@ class Deliveries {
   base::Timestamp time_{0};
   base::Instant now_;  // of the last expire() or deliver()
   bool short_of_memory_ = false;
+  bool has_too_many_ranges_ = false;
   // These follow from the ranges.
   Plan plan_;
   std::optional<base::Offset> first_available_;

@@ -346,9 +346,11 @@ TEST_F(DeliveriesTest, AtTheLimitOfRangesOnlyTheFirstUnfinishedRecordsAreDeliver
   EXPECT_EQ(deliveries.horizon(), base::Offset(3));
   EXPECT_EQ(acquire(100), "2-2:2");
   EXPECT_EQ(acknowledge({{span_of(0, 1), kAccept}, {span_of(2, 3), kAccept}}), ErrorCode::kNone);
+  EXPECT_EQ(deliveries.horizon(), base::Offset(7));
+  deliveries.pass_log_start(base::Offset(2000));
   EXPECT_EQ(deliveries.horizon(), std::nullopt);
   EXPECT_TRUE(deliveries.set_short_of_memory(true));
-  EXPECT_EQ(deliveries.horizon(), base::Offset(7));
+  EXPECT_EQ(deliveries.horizon(), base::Offset(2003));
 }
 
 TEST_F(DeliveriesTest, ChangesAreWrittenUntilOneWriteSucceeds) {

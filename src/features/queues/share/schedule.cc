@@ -259,6 +259,14 @@ void Schedule::learn(const Outline& outline, std::span<const Unfinished> unfinis
   for (Id id = first; id < end_id(); ++id) index(id);
 }
 
+bool Schedule::reaches_into(Offsets finished) const {
+  const auto has = [this](base::Offset offset) {
+    const Id id = seek(dropped_, offset);
+    return id != end_id() && run(id).first <= offset && run(id).left > 0;
+  };
+  return has(finished.first) || has(finished.end - 1);
+}
+
 void Schedule::finish(Offsets offsets) {
   for (Id id = seek(dropped_, offsets.first); id < end_id() && run(id).first < offsets.end; ++id) {
     change(id, [offsets](Run& one) {

@@ -82,6 +82,8 @@ class Schedule {
   // keeps keys only under an order, and timestamps only under a delay.
   void learn(const Outline& outline, std::span<const Unfinished> unfinished, const Rules& rules,
              base::Timestamp time, std::size_t runs_max);
+  // Whether a run with an unfinished record reaches into these offsets, which are finished.
+  [[nodiscard]] bool reaches_into(Offsets finished) const;
   // Once for each offset.
   void finish(Offsets offsets);
   // `unfinished` ascends. At most `room` records become ready.

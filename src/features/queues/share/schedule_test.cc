@@ -197,6 +197,28 @@ TEST_F(ScheduleTest, RecordsThatWaitHoldUpNoOtherAndNeighboursShareARun) {
   EXPECT_EQ(deliveries.waiting(), Waiting{.delay = 25'498});
 }
 
+TEST_F(ScheduleTest, FinishedRecordsAmongManyThatWaitStayFinished) {
+  constexpr std::int64_t kPairs = 50;
+  rules.locks_max = 2;
+  std::string log;
+  Stored stored;
+  for (std::int64_t pair = 0; pair < kPairs; ++pair) {
+    log += "a.";
+    stored.ranges.push_back({between((2 * pair) + 1, (2 * pair) + 2), State::kAcknowledged, 1});
+  }
+  keys = log;
+  load(stored);
+  for (std::int64_t pair = 0; pair < kPairs; ++pair) {
+    if (pair == 20) deliveries.forget_outlines();
+    ASSERT_EQ(fetch(), std::to_string(2 * pair));
+    EXPECT_FALSE(deliveries.is_behind(stored));
+    EXPECT_EQ(deliveries.unstored().complete, kPairs - pair);
+    say(kAccept, 2 * pair);
+    EXPECT_EQ(deliveries.stored_ranges(), static_cast<std::size_t>(kPairs - pair - 1));
+  }
+  EXPECT_EQ(deliveries.start().value(), 2 * kPairs);
+}
+
 TEST_F(ScheduleTest, AFullScheduleLearnsMoreWhenRecordsAreFinished) {
   runs_max = 4;
   begin("ababc");

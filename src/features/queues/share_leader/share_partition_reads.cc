@@ -65,7 +65,7 @@ Outlook SharePartition::prepare(std::int64_t records, bool& may_read) {
   if (read_problem_) return {.problem = std::exchange(read_problem_, {})};
   const base::Offset end = partition->readable_end(settings_->own.read_committed);
   if (deliveries_->horizon().value_or(end) < end) {
-    if (deliveries_->stored_ranges() < share::kStoredRangesMax) {
+    if (deliveries_->is_short_of_memory()) {
       note_short_memory();
     } else {
       note_waiting_limit("unfinished and finished records alternate in too many ranges");
