@@ -42,6 +42,7 @@ add_test_binary(sim_planted_test TIER sim OPTIMISED
           ${links}/linker/abort_markers.cc ${links}/linker/cut_failover.cc
           ${links}/linker/group_copier.cc ${links}/linker/loop_links_cut.cc
           ${src}/platform/config/protection_rules.cc
+          ${src}/features/key_erasure/eraser/copy_search.cc
           ${links}/links/cut_plan.cc ${links}/links/epoch_plan.cc
           ${links}/links/mirror_plan.cc ${links}/links/settings_plan.cc
           ${links}/link_verify/verify.cc

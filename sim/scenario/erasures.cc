@@ -62,7 +62,7 @@ rt::Task<client::ClientResult<bool>> write_people(client::Cluster* cluster, int 
 // In how many partitions the person has a value.
 rt::Task<client::ClientResult<std::size_t>> find_person(client::Cluster* cluster, int person) {
   std::vector<eraser::Key> keys{{.bytes = person_key(person)}};
-  CO_TRY(co_await eraser::search_keys(cluster, people_topic(), {}, &keys));
+  CO_TRY(co_await eraser::search_keys(cluster, people_topic(), {}, &keys, &eraser::note_key));
   co_return keys.front().partitions.size();
 }
 

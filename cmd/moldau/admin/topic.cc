@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "client/admin.h"
+#include "client/protection_admin.h"
 #include "client/settings_admin.h"
 #include "cmd/moldau/admin/rack_warnings.h"
 #include "cmd/moldau/admin/topic_erase.h"
@@ -224,7 +225,7 @@ void print_described(const Described& topic) {
     if (config.config_source != kTopicSource && !config.read_only) continue;
     std::cout << "  " << config.name << " = " << printable(config.value.value_or("")) << "\n";
   }
-  const std::string kept = survey::protection_text(survey::protection_in(topic.configs), topic.now);
+  const std::string kept = survey::protection_text(client::protection_in(topic.configs), topic.now);
   if (!kept.empty()) std::cout << "  protected: " << printable(kept) << "\n";
   std::vector<std::string> heads{">PARTITION", ">LEADER", ">EPOCH", "REPLICAS", "ISR"};
   if (!topic.offsets.empty()) heads.insert(heads.end(), {">EARLIEST", ">LATEST"});
@@ -270,7 +271,7 @@ json::object described_document(const Described& topic) {
   return {{"topic", topic.info.name.value()},
           {"id", topic.info.id.to_string()},
           {"configs", std::move(configs)},
-          {"retention", retention_document(survey::protection_in(topic.configs), topic.now)},
+          {"retention", retention_document(client::protection_in(topic.configs), topic.now)},
           {"partitions", std::move(partitions)}};
 }
 

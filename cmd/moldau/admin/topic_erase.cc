@@ -8,13 +8,18 @@
 #include <memory>
 #include <set>
 
+#include <fmt/core.h>
+
 #include "base/hex_text.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "client/admin.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
 #include "cmd/moldau/common/text_escape.h"
 #include "cmd/moldau/common/topic_lookup.h"
+#include "cmd/moldau/records/line_input.h"
+#include "config/mistakes.h"
 #include "eraser/eraser.h"
 
 namespace moldau::cmd {
@@ -23,40 +28,92 @@ namespace {
 namespace json = boost::json;
 
 constexpr base::Duration kEraseProgressEvery = std::chrono::seconds(10);
+// Each request of the erasure has a hash of each key.
+constexpr std::size_t kErasedKeysMax = 1'000'000;
 
 struct EraseOptions {
   ClientOptions client;
   std::string name;
   std::vector<std::string> keys;
+  std::string keys_file;
   bool hex = false;
   bool if_exists = false;
   std::int64_t wait_seconds = eraser::kDefaultWait.count();
   bool execute = false;
 };
 
-client::ClientResult<std::vector<eraser::Key>> keys_to_erase(const EraseOptions& options) {
-  std::vector<eraser::Key> keys;
-  std::set<std::string> seen;
-  for (const std::string& text : options.keys) {
-    const std::optional<std::string> bytes = options.hex ? base::bytes_of_hex(text) : text;
-    if (!bytes) {
-      return client::fail(client::ClientErrorKind::kUsage,
-                          text + ": with --hex, a key is pairs of hexadecimal digits");
-    }
-    if (seen.insert(*bytes).second) keys.push_back({.bytes = *bytes, .label = text});
+// A list that a shell has cut into words keeps its byte order mark and its CRs.
+std::string oddity_of(std::string_view key) {
+  if (const std::size_t valid = base::valid_utf8_bytes(key); valid < key.size()) {
+    return fmt::format("has the byte 0x{:02X} that is not UTF-8",
+                       static_cast<std::uint8_t>(key[valid]));
   }
-  return keys;
+  std::optional<std::string> code = config::invisible_character(key);
+  const auto* const control = std::ranges::find_if(key, [](char c) { return c >= 0 && c < ' '; });
+  if (control != key.end()) code = fmt::format("U+{:04X}", int{*control});
+  if (code) return "has the invisible character " + *code;
+  return key.starts_with(' ') || key.ends_with(' ') ? "begins or ends with a blank (U+0020)" : "";
 }
 
-std::string advice_for(const wire::CompactLogsResponse::Copy& copy) {
+// Empty lines are no keys.
+rt::Task<std::expected<std::vector<std::string>, std::string>> lines_of_keys_file(
+    rt::Loop* loop, std::string path) {
+  LineInput input = CO_TRY(LineInput::open(path, {.is_text = true}));
+  std::vector<std::string> lines;
+  while (lines.size() <= kErasedKeysMax && CO_TRY(co_await input.read_more(*loop))) {
+    while (const std::optional<std::string_view> line = input.next_line()) {
+      if (!line->empty()) lines.emplace_back(*line);
+    }
+  }
+  if (lines.empty()) co_return std::unexpected(input.name() + " has no key");
+  co_return lines;
+}
+
+rt::Task<client::ClientResult<std::vector<eraser::Key>>> keys_to_erase(
+    rt::Loop* loop, const EraseOptions* options) {
+  using enum client::ClientErrorKind;
+  std::vector<std::string> texts = options->keys;
+  if (!options->keys_file.empty()) {
+    const auto lines = co_await lines_of_keys_file(loop, options->keys_file);
+    if (!lines) co_return client::fail(kUsage, lines.error());
+    texts.insert(texts.end(), lines->begin(), lines->end());
+  }
+  if (texts.size() > kErasedKeysMax) {
+    co_return client::fail(
+        kUsage, fmt::format("one run erases at most {} keys; split the list", kErasedKeysMax));
+  }
+  std::vector<eraser::Key> keys;
+  std::set<std::string> seen;
+  for (const std::string& text : texts) {
+    const std::optional<std::string> bytes = options->hex ? base::bytes_of_hex(text) : text;
+    if (!bytes) {
+      co_return client::fail(kUsage, text + ": with --hex, a key is pairs of hexadecimal digits");
+    }
+    if (!seen.insert(*bytes).second) continue;
+    keys.push_back({.bytes = *bytes, .label = text, .oddity = options->hex ? "" : oddity_of(text)});
+  }
+  co_return keys;
+}
+
+std::string advice_for(const eraser::Receipt& receipt,
+                       const wire::CompactLogsResponse::Copy& copy) {
+  if (copy.kind == erasure::kInTopic && receipt.clean_copies.contains(copy.name)) {
+    return "The topic " + copy.name + " was made of this one, and has no value of these keys.";
+  }
+  if (copy.kind == "restore") {
+    return "Cluster " + copy.name +
+           " has restored this topic, as in a drill, and may have a copy of records. If it runs, "
+           "erase them there or delete its topic. If it is gone, `moldau tier remove " +
+           copy.name + "` shows what it has left in the store.";
+  }
   if (copy.kind == "source") {
     return "Cluster " + copy.name +
            " wrote this topic earlier, and may have a copy of records. If it runs, erase "
            "them there or delete its topic. If it is gone, `moldau tier remove " +
            copy.name + "` shows what it has left in the store.";
   }
-  return (copy.kind == "topic" ? "The topic " : "The " + copy.kind + " in cluster ") + copy.name +
-         " has a copy of records" +
+  return (copy.kind == erasure::kInTopic ? "The topic " : "The " + copy.kind + " in cluster ") +
+         copy.name + " has a copy of records" +
          (copy.ban.empty() ? ", and needs its own erasure." : ", but " + copy.ban + ".");
 }
 
@@ -78,8 +135,8 @@ json::object receipt_document(const eraser::Receipt& receipt, const EraseOptions
   }
   json::array copies;
   for (const auto& copy : receipt.copies) {
-    copies.push_back(
-        json::object{{"kind", copy.kind}, {"name", copy.name}, {"advice", advice_for(copy)}});
+    copies.push_back(json::object{
+        {"kind", copy.kind}, {"name", copy.name}, {"advice", advice_for(receipt, copy)}});
   }
   return {{"cluster_id", receipt.cluster_id},
           {"topic", options.name},
@@ -106,7 +163,8 @@ void print_erased_keys(const std::vector<eraser::Key>& keys) {
 void print_success(const std::vector<eraser::Key>& keys) {
   const auto unknown = std::ranges::count(keys, false, &eraser::Key::known);
   if (unknown < std::ssize(keys)) {
-    std::cout << "Erased: no file or object of this topic in this cluster has a value of "
+    std::cout << "Erased: no file or object of this topic, and no topic that this cluster has made "
+                 "of it, has a value of "
               << (unknown == 0 ? "these keys" : "the keys that were found")
               << ".\nTombstones keep the keys themselves, until compaction purges them after "
                  "delete.retention.ms.\n";
@@ -136,6 +194,9 @@ void print_receipt(const eraser::Receipt& receipt, const EraseOptions& options) 
   } else {
     std::cout << "Not erased. Values may remain in these places; repeat the command when they are "
                  "dealt with:\n";
+  }
+  if (!receipt.remaining.empty()) {
+    if (!options.execute) std::cout << "Values would remain in these places:\n";
     Table table({"PLACE", ">BROKER", "REASON"});
     for (const erasure::Remaining& left : receipt.remaining) {
       const bool named = left.broker != base::kNoBroker;
@@ -143,14 +204,14 @@ void print_receipt(const eraser::Receipt& receipt, const EraseOptions& options) 
     }
     table.print();
   }
-  for (const auto& copy : receipt.copies) std::cout << printable(advice_for(copy)) << '\n';
+  for (const auto& copy : receipt.copies) std::cout << printable(advice_for(receipt, copy)) << '\n';
   std::cout
-      << "Not searched: forks, dead letters, backups and snapshots, free blocks of the disks, "
-         "and brokers that were removed.\n";
+      << "Not searched: other clusters, what applications have derived, backups and snapshots, "
+         "free blocks of the disks, and brokers that were removed.\n";
 }
 
 rt::Task<int> erase_keys(client::Cluster* cluster, const EraseOptions* options) {
-  auto keys = keys_to_erase(*options);
+  auto keys = co_await keys_to_erase(&cluster->loop(), options);
   if (!keys) co_return failed(keys.error());
   const base::TopicName name(options->name);
   client::Admin admin(*cluster);
@@ -190,14 +251,19 @@ rt::Task<int> erase_keys(client::Cluster* cluster, const EraseOptions* options) 
 
 void add_topic_erase(CLI::App& topic, Action& action) {
   auto options = std::make_shared<EraseOptions>();
-  CLI::App* command = add_client_command(
-      topic, "erase", "Remove all values of some keys from a compacted topic (experimental)",
-      options, &erase_keys, action);
+  CLI::App* command =
+      add_client_command(topic, "erase", "Remove all values of some keys from a compacted topic",
+                         options, &erase_keys, action);
   command->add_option("name", options->name, "Name of the topic")->required();
-  command
-      ->add_option("keys", options->keys,
-                   "The keys. Each run compacts the whole topic, so name many at once")
-      ->required();
+  command->add_option("keys", options->keys,
+                      "The keys. Each run compacts the whole topic, so name many at once");
+  command->add_option("--keys-file", options->keys_file,
+                      "A file with one key on each line, or - for standard input");
+  command->parse_complete_callback([options] {
+    if (options->keys.empty() && options->keys_file.empty()) {
+      throw CLI::RequiredError("keys or --keys-file");
+    }
+  });
   command->add_flag("--hex", options->hex, "The keys are written in hexadecimal");
   command->add_flag("--if-exists", options->if_exists, "Go on if the topic has no record of a key");
   command
@@ -210,10 +276,14 @@ void add_topic_erase(CLI::App& topic, Action& action) {
       ->description("Only show the plan, as without --execute")
       ->excludes(execute);
   command->footer(
-      "With --execute it exits with 0 only when no file or object of the topic has a value of the\n"
-      "keys. Otherwise it names what remains. It can be repeated after any interruption.\n\n"
+      "With --execute it exits with 0 only when no file or object of the topic, and none of its "
+      "forks\n"
+      "or dead letters, has a value of the keys. Otherwise it names what remains. It deletes no "
+      "copy,\n"
+      "and can be repeated after any interruption.\n\n"
       "Examples:\n"
       "  moldau topic erase players player-17\n"
+      "  moldau topic erase players --keys-file requests.txt --execute\n"
       "  moldau topic erase players --execute --json -- player-17 -key-with-a-dash");
 }
 

@@ -4,13 +4,11 @@
 
 #include <algorithm>
 #include <chrono>
-#include <functional>
 #include <iostream>
 #include <memory>
-#include <set>
 
 #include "base/number_text.h"
-#include "client/admin.h"
+#include "client/protection_admin.h"
 #include "client/settings_admin.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
@@ -19,12 +17,10 @@
 #include "config/protection_rules.h"
 #include "survey/protection_text.h"
 #include "survey/units.h"
-#include "wire/describe_configs_request.h"
 
 namespace moldau::cmd {
 namespace {
 
-constexpr auto kLeaderProbeInterval = std::chrono::milliseconds(20);
 // Added to the notice: the request takes time, and this machine's clock is not the cluster's.
 constexpr base::Milliseconds64 kNoticeMargin = std::chrono::minutes(1);
 
@@ -38,41 +34,13 @@ struct ProtectOptions {
   bool execute = false;
 };
 
-using ProtectionTest = std::function<bool(const config::Protection&)>;
-
 rt::Task<client::ClientResult<config::Protection>> read_protection(client::Cluster* cluster,
                                                                    std::string topic) {
   const auto settings =
       co_await client::SettingsAdmin(*cluster).describe_one(client::ConfigResource::kTopic, topic);
-  if (settings) co_return survey::protection_in(*settings);
+  if (settings) co_return client::protection_in(*settings);
   co_return std::unexpected(
       co_await with_similar_topic(cluster, base::TopicName(topic), settings.error()));
-}
-
-// Nothing unless each broker that leads a partition now tells a protection that passes the test. A
-// later leader has read the change, since its election follows it in the metadata.
-rt::Task<std::optional<config::Protection>> protection_at_leaders(client::Cluster* cluster,
-                                                                  std::string topic,
-                                                                  ProtectionTest test) {
-  const auto described = co_await client::Admin(*cluster).describe_topics({base::TopicName(topic)});
-  if (!described || !described->front().info) co_return std::nullopt;
-  std::set<base::BrokerId> leaders;
-  for (const client::PartitionInfo& partition : described->front().info->partitions) {
-    if (partition.leader != base::kNoBroker) leaders.insert(partition.leader);
-  }
-  wire::DescribeConfigsRequest request;
-  request.resources.push_back({.resource_type = std::to_underlying(client::ConfigResource::kTopic),
-                               .resource_name = topic,
-                               .configuration_keys = std::nullopt});
-  auto told = (co_await read_protection(cluster, topic)).value_or(config::Protection());
-  for (const base::BrokerId leader : leaders) {
-    const auto said = co_await cluster->call_broker<wire::DescribeConfigsResponse>(leader, request);
-    if (!said || said->results.size() != 1 || said->results[0].error_code != wire::ErrorCode::kNone)
-      co_return std::nullopt;
-    told = survey::protection_in(said->results[0]);
-    if (!test(told)) co_return std::nullopt;
-  }
-  co_return test(told) ? std::optional(told) : std::nullopt;
 }
 
 // Another broker may not have read yet what the last command has confirmed at the leaders.
@@ -80,23 +48,16 @@ rt::Task<client::ClientResult<config::Protection>> read_confirmed(client::Cluste
                                                                   std::string topic) {
   const config::Protection told = CO_TRY(co_await read_protection(cluster, topic));
   const auto any = [](const config::Protection&) { return true; };
-  co_return (co_await protection_at_leaders(cluster, topic, any)).value_or(told);
+  co_return (co_await client::protection_at_leaders(cluster, topic, any)).value_or(told);
 }
 
 // Yields the protection that the leaders have afterwards.
 rt::Task<client::ClientResult<config::Protection>> change_protection(
     client::Cluster* cluster, std::string topic, std::vector<client::SettingChange> changes,
-    ProtectionTest test) {
+    client::ProtectionTest test) {
   CO_TRY(co_await client::SettingsAdmin(*cluster).change(client::ConfigResource::kTopic, topic,
                                                          std::move(changes)));
-  const base::Instant deadline = cluster->default_deadline();
-  do {
-    if (auto told = co_await protection_at_leaders(cluster, topic, test)) co_return *told;
-  } while (co_await cluster->pause(kLeaderProbeInterval, deadline));
-  co_return client::fail(client::ClientErrorKind::kTimeout,
-                         "the change of topic " + topic +
-                             " is stored, but not every leader has confirmed it; see `moldau "
-                             "cluster` and `moldau topic describe`");
+  co_return co_await client::await_protection(cluster, std::move(topic), std::move(test));
 }
 
 void print_protection(const ProtectOptions& options, const config::Protection& protection,
@@ -231,8 +192,7 @@ rt::Task<int> lock_topic(client::Cluster* cluster, const ProtectOptions* options
 void add_topic_hold(CLI::App& topic, Action& action) {
   auto options = std::make_shared<ProtectOptions>();
   CLI::App* command = add_client_command(
-      topic, "hold", "Keep all records of a topic until a release (experimental)", options,
-      &hold_topic, action);
+      topic, "hold", "Keep all records of a topic until a release", options, &hold_topic, action);
   command->add_option("topic", options->topic, "Name of the topic")->required();
   command->add_option("name", options->hold, "Name of the hold, such as that of a case")
       ->required();
@@ -246,9 +206,9 @@ void add_topic_hold(CLI::App& topic, Action& action) {
 
 void add_topic_lock(CLI::App& topic, Action& action) {
   auto options = std::make_shared<ProtectOptions>();
-  CLI::App* command = add_client_command(
-      topic, "lock", "Keep each record for a time that nobody can shorten (experimental)", options,
-      &lock_topic, action);
+  CLI::App* command =
+      add_client_command(topic, "lock", "Keep each record for a time that nobody can shorten",
+                         options, &lock_topic, action);
   command->add_option("topic", options->topic, "Name of the topic")->required();
   CLI::Option* minimum =
       command->add_option("--for", options->minimum, "How long each record stays, such as 1825d");

@@ -8,6 +8,7 @@
 #include <memory>
 
 #include "client/admin.h"
+#include "client/protection_admin.h"
 #include "client/settings_admin.h"
 #include "cmd/moldau/common/client_options.h"
 #include "cmd/moldau/common/output.h"
@@ -127,7 +128,7 @@ void print_cuts(const TrimPlan& plan, const TrimOptions& options, bool done) {
 rt::Task<ClientResult<void>> check_unprotected(client::Cluster* cluster, std::string topic) {
   const auto settings =
       co_await client::SettingsAdmin(*cluster).describe_one(client::ConfigResource::kTopic, topic);
-  const std::string text = settings ? survey::protection_text(survey::protection_in(*settings),
+  const std::string text = settings ? survey::protection_text(client::protection_in(*settings),
                                                               cluster->loop().wall_now())
                                     : "";
   if (text.empty()) co_return ClientResult<void>();

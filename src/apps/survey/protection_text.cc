@@ -6,15 +6,6 @@
 
 namespace moldau::survey {
 
-config::Protection protection_in(
-    const wire::DescribeConfigsResponse::DescribeConfigsResult& settings) {
-  config::Values values;
-  for (const auto& setting : settings.configs) {
-    if (setting.value) values[setting.name] = *setting.value;
-  }
-  return config::protection_of(values);
-}
-
 std::string protection_text(const config::Protection& protection, base::Timestamp now) {
   std::string text;
   const auto add = [&text](const std::string& part) { base::append_listed(text, part, "; "); };

@@ -5,12 +5,8 @@
 
 #include "base/time.h"
 #include "config/protection.h"
-#include "wire/describe_configs_response.h"
 
 namespace moldau::survey {
-
-[[nodiscard]] config::Protection protection_in(
-    const wire::DescribeConfigsResponse::DescribeConfigsResult& settings);
 
 // "held by case-7 until its release; each record stays at least 30d; locked without an end". It is
 // empty for a topic without protection.

@@ -20,6 +20,7 @@
 #include "storage/log.h"
 
 namespace moldau::storage {
+struct DroppedSearch;
 struct ErasureGoal;
 struct Seed;
 }  // namespace moldau::storage
@@ -30,6 +31,19 @@ namespace moldau::broker {
 struct LeftObjects {
   std::string reason;    // a clause
   bool lasting = false;  // no broker removes them
+};
+
+// What an erasure looks for in the store, beside the objects of its topic's partitions.
+struct SearchBeside {
+  base::TopicId id;
+  std::size_t tiered_partitions = 0;
+  std::vector<base::TopicName> names;  // of the topic and its copies, whose rescued records count
+  std::vector<base::TopicId> deleted;  // topics that have had its name or its records
+  const storage::DroppedSearch* keys = nullptr;
+};
+struct FoundBeside {
+  std::vector<LeftObjects> left;
+  std::vector<std::string> restorers;  // the clusters that have restored the topic
 };
 
 // A partition's records in the store. The partition owns it, as one of its observers.
@@ -120,10 +134,8 @@ class RemoteStorage : public PartitionFeature {
   // Reports whether tiered storage is on and has not yet checked, since the broker's start, whether
   // the broker's disks are an older copy.
   [[nodiscard]] virtual bool awaits_comparison() const = 0;
-  // Returns the objects with records of the topic that RemoteLog::erase() does not reach. So many
-  // of its partitions are tiered.
-  virtual rt::Task<std::vector<LeftObjects>> search_beside(base::TopicName name, base::TopicId id,
-                                                           std::size_t tiered_partitions) = 0;
+  // Returns the objects with records of the topic that RemoteLog::erase() does not reach.
+  virtual rt::Task<FoundBeside> search_beside(SearchBeside search) = 0;
   // Must be awaited after the partitions have stopped.
   virtual rt::Task<> stop() = 0;
 

@@ -12,6 +12,7 @@
 #include "config/protection.h"
 #include "config/residency.h"
 #include "metadata/deletion_debts.h"
+#include "metadata/fork_notes.h"
 #include "metadata/letter_authors.h"
 #include "metadata/mismatch.h"
 #include "server/config_keys.h"
@@ -128,6 +129,7 @@ class ChangeReader {
     const auto type = static_cast<ConfigType>(record.resource_type);
     if (record.resource_type == config::kDeletionResourceType ||
         record.resource_type == metadata::kDeletedTopicResourceType ||
+        record.resource_type == metadata::kForkNoteResourceType ||
         record.resource_type == metadata::kTierSwitchesResourceType) {
       return;  // told with the topic
     }

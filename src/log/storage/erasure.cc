@@ -95,22 +95,6 @@ bool has_no_records(const rt::FileEntry& file) {
              has);
 }
 
-record::Result<bool> has_value_of(const base::KeyHashes& keys,
-                                  const std::vector<record::BatchView>& batches) {
-  record::CodecContexts contexts;
-  for (const record::BatchView& batch : batches) {
-    TRY(batch.check_crc());
-    if (batch.header().attributes.control()) continue;
-    auto reader =
-        TRY(record::OutlineReader::open(batch, contexts, record::OutlineReader::Keys::kWanted));
-    record::RecordView record;
-    while (TRY(reader.next(record))) {
-      if (record.key && record.value && keys.contains(*record.key)) return true;
-    }
-  }
-  return false;
-}
-
 // Whether the comparison with another replica has ended, and has kept the file or directory.
 bool is_kept(const internal::StorageState& state, const std::string& path) {
   for (const auto& directory : state.states) {
@@ -124,12 +108,13 @@ bool is_kept(const internal::StorageState& state, const std::string& path) {
 
 // One look at the files of one topic.
 struct FileSearch {
-  [[nodiscard]] bool is_of_topic(std::string_view name, std::string_view partition) const {
+  [[nodiscard]] FileKin kin_of(std::string_view name, std::string_view partition) const {
     const auto parsed = parse_directory_name(partition);
-    if (!parsed) return false;
+    if (!parsed) return FileKin::kStranger;
     const base::TopicName& named = parsed->partition.topic;
-    return named == topic ||
-           (name.size() == kShortenedNameBytes && topic.view().starts_with(named.view()));
+    const bool is_own = named == topic || (name.size() == kShortenedNameBytes &&
+                                           topic.view().starts_with(named.view()));
+    return is_own ? FileKin::kErased : others(named);
   }
   void add(std::string_view path, std::string_view what, bool lasting = false) {
     left.push_back({.reason = fmt::format("{} {}", path, what), .lasting = lasting});
@@ -138,12 +123,14 @@ struct FileSearch {
   rt::Task<> sync(std::string path);
   rt::Task<> search_log(std::string path, bool cleaning);
   rt::Task<> search_dropped(std::string path);
+  rt::Task<> clear_copy(std::string path);
   rt::Task<> search_directory(std::string path);
 
   rt::Loop* loop;
   const internal::StorageState* state;
   DroppedSearch dropped;
   base::TopicName topic;
+  KinOfName others;
   DiskErasure::OpenLogs logs;
   bool syncs = false;
   std::set<std::string> due = {};  // what waits for file.delete.delay.ms
@@ -210,15 +197,29 @@ rt::Task<> FileSearch::search_dropped(std::string path) {
   add(path, "is being searched for the keys");
 }
 
+// No read of the copy shows what its retention or compaction has just removed.
+rt::Task<> FileSearch::clear_copy(std::string path) {
+  const std::string inside = path + "/";
+  bool removed = false;
+  for (auto at = due.lower_bound(inside); at != due.end() && at->starts_with(inside); ++at) {
+    if (!co_await remove_if_due(*at, false)) add(*at, "cannot be removed");
+    removed = true;
+  }
+  if (!co_await remove_if_due(path, true) && removed) co_await sync(std::move(path));
+}
+
 rt::Task<> FileSearch::search_directory(std::string path) {
   const auto entries = co_await loop->disk().list(path);
   if (!entries) co_return add(path, "cannot be listed: " + entries.error().to_string());
   for (const rt::DirectoryEntry& entry : *entries) {
     const auto records = parse_dropped_file_name(entry.name);
-    if (!is_of_topic(entry.name, records ? records->partition : entry.name)) continue;
+    const FileKin kin = kin_of(entry.name, records ? records->partition : entry.name);
+    if (kin == FileKin::kStranger) continue;
     const std::string entry_path = path + "/" + entry.name;
     if (records) {
       co_await search_dropped(entry_path);
+    } else if (kin == FileKin::kCopy) {
+      co_await clear_copy(entry_path);
     } else if (const auto log = logs.find(entry_path); log != logs.end()) {
       co_await search_log(entry_path, log->second);
     } else if (!co_await remove_if_due(entry_path, true)) {
@@ -246,6 +247,22 @@ rt::Task<bool> has_wiped(const internal::Journal* journal, std::uint64_t wipe) {
 }
 
 }  // namespace
+
+record::Result<bool> has_value_of(const base::KeyHashes& keys,
+                                  const std::vector<record::BatchView>& batches) {
+  record::CodecContexts contexts;
+  for (const record::BatchView& batch : batches) {
+    TRY(batch.check_crc());
+    if (batch.header().attributes.control()) continue;
+    auto reader =
+        TRY(record::OutlineReader::open(batch, contexts, record::OutlineReader::Keys::kWanted));
+    record::RecordView record;
+    while (TRY(reader.next(record))) {
+      if (record.key && record.value && keys.contains(*record.key)) return true;
+    }
+  }
+  return false;
+}
 
 bool LogErasure::has_reached(const ErasureGoal& goal) const {
   const internal::LogState& log = *log_->state_;
@@ -290,12 +307,14 @@ bool DiskErasure::wake_cleaners() const {
 }
 
 rt::Task<std::vector<LeftFile>> DiskErasure::clear_files(base::TopicName topic, OpenLogs logs,
-                                                         bool syncs, DroppedSearch dropped) const {
+                                                         bool syncs, DroppedSearch dropped,
+                                                         KinOfName others) const {
   rt::Loop& loop = state_->loop();
   FileSearch search{.loop = &loop,
                     .state = state_,
                     .dropped = std::move(dropped),
                     .topic = std::move(topic),
+                    .others = std::move(others),
                     .logs = std::move(logs),
                     .syncs = syncs};
   for (const auto& store : state_->stores) {

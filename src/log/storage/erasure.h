@@ -4,12 +4,15 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
 
 #include "base/bytes.h"
 #include "base/ids.h"
+#include "base/key_hashes.h"
+#include "record/batch.h"
 #include "rt/task.h"
 #include "storage/log.h"
 #include "storage/storage.h"
@@ -60,6 +63,18 @@ struct DroppedSearch {
   Positions* searched = nullptr;
 };
 
+// Pure; any thread.
+[[nodiscard]] record::Result<bool> has_value_of(const base::KeyHashes& keys,
+                                                const std::vector<record::BatchView>& batches);
+
+// What the files of a topic's name are to an erasure.
+enum class FileKin : std::uint8_t {
+  kStranger,
+  kErased,  // of the erased topic, or of a deleted one that had its records
+  kCopy,    // of a topic that the erasure reads: only what waits for its delay is removed
+};
+using KinOfName = std::function<FileKin(const base::TopicName&)>;
+
 // On the node's first loop.
 class DiskErasure {
  public:
@@ -74,10 +89,10 @@ class DiskErasure {
   // Removes the topic's files that wait for their delay. Returns what else may have records of the
   // topic, apart from the segments of `logs` and the journals. With `syncs`, a file that is not
   // named stays away after a power loss. A file of dropped records counts until `dropped` has found
-  // no value in all of it.
+  // no value in all of it. `others` judges the names other than `topic`.
   [[nodiscard]] rt::Task<std::vector<LeftFile>> clear_files(base::TopicName topic, OpenLogs logs,
-                                                            bool syncs,
-                                                            DroppedSearch dropped) const;
+                                                            bool syncs, DroppedSearch dropped,
+                                                            KinOfName others) const;
   [[nodiscard]] rt::Task<Wipes> hurry_wipes() const;
   // The journals that still have something from before hurry_wipes() returned `wipes`.
   [[nodiscard]] rt::Task<std::vector<LeftFile>> unwiped(Wipes wipes) const;

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "client/internal/refusal.h"
+#include "client/protection_admin.h"
+#include "config/protection.h"
 #include "rt/call_all.h"
 #include "wire/alter_client_quotas_response.h"
 #include "wire/describe_client_quotas_request.h"
@@ -133,7 +135,12 @@ rt::Task<ClientResult<void>> SettingsAdmin::change(ConfigResource kind, std::str
   wire::IncrementalAlterConfigsRequest request{.validate_only = validate_only};
   request.resources.push_back(
       {.resource_type = static_cast<std::int8_t>(kind), .resource_name = name});
+  config::Values protects;
   for (SettingChange& change : changes) {
+    if (kind == ConfigResource::kTopic && config::is_protection_key(change.name) && change.value &&
+        change.edit != SettingChange::Edit::kSubtract) {
+      protects[change.name] = *change.value;
+    }
     const std::int8_t operation = change.value ? std::to_underlying(change.edit) : kDeleteOperation;
     request.resources[0].configs.push_back({.name = std::move(change.name),
                                             .config_operation = operation,
@@ -147,6 +154,12 @@ rt::Task<ClientResult<void>> SettingsAdmin::change(ConfigResource kind, std::str
     co_return std::unexpected(
         internal::refusal(resource_text(kind, name), said.error_code, said.error_message));
   }
+  if (validate_only || protects.empty()) co_return {};
+  const auto has_all = [wanted = config::protection_of(protects)](const config::Protection& told) {
+    const auto has = [&](const auto& hold) { return std::ranges::count(told.holds, hold) > 0; };
+    return told.minimum >= wanted.minimum && std::ranges::all_of(wanted.holds, has);
+  };
+  CO_TRY(co_await await_protection(cluster_, std::move(name), has_all));
   co_return {};
 }
 

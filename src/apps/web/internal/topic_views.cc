@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/protection_admin.h"
 #include "client/settings_admin.h"
 #include "config/layers.h"
 #include "config/table.h"
@@ -277,7 +278,7 @@ rt::Task<Reply> view_topic_settings(Call* call) {
   }
   call->pause = 2 * kShortestPause;
   const std::string protection =
-      survey::protection_text(survey::protection_in(settings), call->loop().wall_now());
+      survey::protection_text(client::protection_in(settings), call->loop().wall_now());
   co_return json::object{{"items", std::move(items)}, {"protection", protection}};
 }
 

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "client/attempts.h"
 #include "client/producer.h"
+#include "eraser/copy_search.h"
 #include "eraser/key_search.h"
 #include "rt/random.h"
 #include "rt/scope.h"
@@ -47,7 +48,15 @@ Remaining failure_at(base::BrokerId broker, std::string reason, bool lasting) {
 ClientResult<void> check_known(const Order& order, const std::vector<Key>& keys) {
   std::vector<std::string_view> unknown;
   for (const Key& key : keys) {
-    if (!key.known) unknown.push_back(key.label);
+    if (key.known) continue;
+    unknown.push_back(key.label);
+    if (key.oddity.empty()) continue;
+    return client::fail(
+        wire::ErrorCode::kResourceNotFound,
+        fmt::format("{} has no record with the key {}, so nothing was erased. That key {}, which "
+                    "may have come from a file. Give the file with --keys-file, or remove the "
+                    "character. If it belongs to the key, give the key with --hex",
+                    order.topic.view(), key.label, key.oddity));
   }
   if (unknown.empty() || order.if_exists) return {};
   const std::string named = base::join_some(unknown, kNamedKeysMax);
@@ -118,6 +127,8 @@ class Eraser {
   erasure::Offsets read_upto_;
   std::size_t batch_bytes_max_ = 0;
   base::Milliseconds64 min_compaction_lag_{0};
+  std::vector<Response::Suspect> suspects_;
+  RecordSample sample_;
   Receipt receipt_;
 };
 
@@ -149,7 +160,13 @@ void Eraser::learn(const Response& response) {
   receipt_.cluster_id = response.cluster_id;
   receipt_.read_only = response.read_only;
   receipt_.fenced = response.fenced;
-  receipt_.copies = response.copies;
+  // Brokers differ in what they know: by their release, and since only one of them asks the store.
+  for (const Response::Copy& copy : response.copies) {
+    std::erase_if(receipt_.copies,
+                  [&](const auto& one) { return one.kind == copy.kind && one.name == copy.name; });
+    receipt_.copies.push_back(copy);
+  }
+  if (!response.suspects.empty()) suspects_ = response.suspects;
   batch_bytes_max_ = static_cast<std::size_t>(std::max(response.batch_bytes_max, 0));
   min_compaction_lag_ = base::Milliseconds64(response.min_compaction_lag_ms);
   for (const Response::Replica& replica : response.replicas) {
@@ -243,8 +260,8 @@ rt::Task<ClientResult<void>> Eraser::write_tombstones() {
 
 rt::Task<erasure::Reading> Eraser::read_again(bool all) {
   std::vector<Key> keys = order_.keys;
-  const auto ends =
-      co_await search_keys(cluster_, order_.topic, all ? erasure::Offsets() : read_upto_, &keys);
+  const auto ends = co_await search_keys(cluster_, order_.topic,
+                                         all ? erasure::Offsets() : read_upto_, &keys, &note_key);
   erasure::Reading reading;
   if (ends) reading.ends = read_upto_ = *ends;
   if (!ends) {
@@ -288,17 +305,23 @@ rt::Task<> Eraser::await_verdict() {
         std::clamp((loop.now() - began) / kPauseShare, kSurveyPauseMin, kSurveyPauseMax);
     if (!co_await cluster_->pause(pause, began + order_.wait)) break;
   }
-  receipt_.erased = verdict.next() == Step::kErased;
   receipt_.remaining = verdict.remaining();
-  ASSERT(receipt_.erased == receipt_.remaining.empty());
+  ASSERT((verdict.next() == Step::kErased) == receipt_.remaining.empty());
 }
 
 rt::Task<ClientResult<Receipt>> Eraser::run() {
   request_.topic = order_.topic;
-  request_.topic_id = receipt_.topic_id = CO_TRY(co_await cluster_->topic(order_.topic)).id;
+  const client::TopicInfo topic = CO_TRY(co_await cluster_->topic(order_.topic));
+  request_.topic_id = receipt_.topic_id = topic.id;
   CO_TRY(co_await check_brokers());
   receipt_.keys = order_.keys;
-  auto ends = CO_TRY(co_await search_keys(cluster_, order_.topic, {}, &receipt_.keys));
+  if (!suspects_.empty()) sample_ = RecordSample(topic.partitions.size());
+  const auto visit = [this](const client::ConsumedBatch& batch, const record::RecordView& record,
+                            Key* key) {
+    sample_.add(batch.partition().partition, record);
+    note_key(batch, record, key);
+  };
+  auto ends = CO_TRY(co_await search_keys(cluster_, order_.topic, {}, &receipt_.keys, visit));
   CO_TRY(check_known(order_, receipt_.keys));
   if (order_.execute) {
     // The read may have taken long, and no tombstone may follow a new hold.
@@ -315,6 +338,10 @@ rt::Task<ClientResult<Receipt>> Eraser::run() {
           true));
     }
   }
+  // Last, since a fork that is made before the values are gone still gets them.
+  co_await search_copies(cluster_, {.order = &order_, .suspects = suspects_, .sample = &sample_},
+                         &receipt_);
+  receipt_.erased = order_.execute && receipt_.remaining.empty();
   receipt_.time = cluster_->loop().wall_now();
   co_return std::move(receipt_);
 }

@@ -21,6 +21,9 @@ inline constexpr std::chrono::seconds kWaitMax = std::chrono::days(30);
 struct Key {
   std::string bytes;
   std::string label;  // for messages
+  // A clause, if the key was given with a character that its user cannot see. Such a key must
+  // exist.
+  std::string oddity = {};
   // What the first read has found. A key is known by a value or by a tombstone.
   bool known = false;
   std::int64_t values = 0;
@@ -47,9 +50,12 @@ struct Receipt {
   bool erased = false;
   std::vector<erasure::Remaining> remaining;
   std::vector<wire::CompactLogsResponse::Copy> copies;
+  // The topics among `copies` that were read, and have no value of the keys.
+  std::set<std::string> clean_copies;
 };
 
-// Without Order::execute the receipt is the plan. An error means that nothing was written.
+// Without Order::execute the receipt is the plan, whose `remaining` has the copies with values.
+// An error means that nothing was written.
 [[nodiscard]] rt::Task<client::ClientResult<Receipt>> erase(client::Cluster* cluster, Order order);
 
 }  // namespace moldau::eraser

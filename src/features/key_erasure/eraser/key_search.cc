@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/result.h"
-#include "client/consumer.h"
 #include "serde/framing.h"
 
 namespace moldau::eraser {
@@ -19,32 +18,23 @@ using KeysByBytes = std::unordered_map<std::string_view, Key*>;
 // A poll does not return for the markers of transactions, which may be all that is left.
 constexpr base::Duration kPollMax = std::chrono::milliseconds(50);
 
-ClientResult<void> search_batch(client::ConsumedBatch& batch, const KeysByBytes& keys) {
+ClientResult<void> search_batch(client::ConsumedBatch& batch, const KeysByBytes& keys,
+                                const RecordVisitor& visit) {
   record::RecordView record;
   while (TRY(batch.next(record))) {
-    if (!record.key.has_value()) continue;
-    const auto found = keys.find(base::as_text(*record.key));
-    if (found == keys.end()) continue;
-    Key& key = *found->second;
-    key.known = true;
-    if (!record.value.has_value()) continue;
-    ++key.values;
-    key.partitions.insert(batch.partition().partition);
-    for (const record::HeaderView& header : record.headers()) {
-      if (header.key != serde::kKeySchemaHeader || !header.value) continue;
-      key.schema_header = base::as_text(*header.value);
-    }
+    const auto found = record.key ? keys.find(base::as_text(*record.key)) : keys.end();
+    visit(batch, record, found == keys.end() ? nullptr : found->second);
   }
   return {};
 }
 
 rt::Task<ClientResult<void>> search_to_ends(client::Cluster* cluster, client::Consumer* consumer,
-                                            const KeysByBytes* keys) {
+                                            const KeysByBytes* keys, const RecordVisitor* visit) {
   base::Instant deadline = cluster->default_deadline();
   while (!consumer->reached_ends()) {
     const std::int64_t before = consumer->remaining();
     auto batch = CO_TRY(co_await consumer->poll(cluster->loop().now() + kPollMax));
-    if (batch) CO_TRY(search_batch(*batch, *keys));
+    if (batch) CO_TRY(search_batch(*batch, *keys, *visit));
     if (batch || consumer->remaining() != before) deadline = cluster->default_deadline();
     if (cluster->loop().now() < deadline) continue;
     co_return client::fail(
@@ -56,6 +46,18 @@ rt::Task<ClientResult<void>> search_to_ends(client::Cluster* cluster, client::Co
 }
 
 }  // namespace
+
+void note_key(const client::ConsumedBatch& batch, const record::RecordView& record, Key* key) {
+  if (key == nullptr) return;
+  key->known = true;
+  if (!record.value.has_value()) return;
+  ++key->values;
+  key->partitions.insert(batch.partition().partition);
+  for (const record::HeaderView& header : record.headers()) {
+    if (header.key != serde::kKeySchemaHeader || !header.value) continue;
+    key->schema_header = base::as_text(*header.value);
+  }
+}
 
 rt::Task<ClientResult<std::vector<client::OffsetRange>>> ranges_of(client::Cluster* cluster,
                                                                    base::TopicName topic) {
@@ -70,7 +72,7 @@ rt::Task<ClientResult<std::vector<client::OffsetRange>>> ranges_of(client::Clust
 
 rt::Task<ClientResult<erasure::Offsets>> search_keys(client::Cluster* cluster,
                                                      base::TopicName topic, erasure::Offsets from,
-                                                     std::vector<Key>* keys) {
+                                                     std::vector<Key>* keys, RecordVisitor visit) {
   const auto ranges = CO_TRY(co_await ranges_of(cluster, topic));
   KeysByBytes by_bytes;
   for (Key& key : *keys) by_bytes.emplace(key.bytes, &key);
@@ -82,7 +84,7 @@ rt::Task<ClientResult<erasure::Offsets>> search_keys(client::Cluster* cluster,
     ends[index] = range.latest;
     if (first < range.latest) consumer.read_range({topic, index}, first, range.latest);
   }
-  const auto searched = co_await search_to_ends(cluster, &consumer, &by_bytes);
+  const auto searched = co_await search_to_ends(cluster, &consumer, &by_bytes, &visit);
   co_await consumer.close();
   CO_TRY(searched);
   co_return ends;

@@ -23,6 +23,7 @@ namespace moldau::erasure {
 inline constexpr std::string_view kInReplica = "replica";
 inline constexpr std::string_view kInFile = "file";
 inline constexpr std::string_view kInStore = "store";
+inline constexpr std::string_view kInTopic = "topic";  // also the kind of such a copy
 inline constexpr std::string_view kWrittenAgain = "key";
 
 struct Remaining {

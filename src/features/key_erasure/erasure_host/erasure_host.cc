@@ -16,10 +16,10 @@
 #include "config/tier_settings.h"
 #include "erasure/verdict.h"
 #include "erasure/wipe_rule.h"
+#include "erasure_host/topic_copies.h"
 #include "link_state/promotion_history.h"
 #include "link_state/topic_state.h"
 #include "metadata/reserved_topics.h"
-#include "metadata/set_aside.h"
 #include "rt/call.h"
 #include "storage/erasure.h"
 #include "wire/compact_logs_request.h"
@@ -138,7 +138,8 @@ void add_former_writers(const base::TopicId& id, const config::Values& settings,
 }
 
 void describe_erased(const BrokerServices& broker, const metadata::Image& image,
-                     const metadata::Topic& topic, CompactResponse& response) {
+                     const metadata::Topic& topic, const TopicCopies& made,
+                     CompactResponse& response) {
   response.topic_id = topic.id;
   response.partition_count = static_cast<std::int32_t>(topic.partitions.size());
   for (const auto& [id, registration] : image.brokers()) response.brokers.push_back(id);
@@ -154,13 +155,18 @@ void describe_erased(const BrokerServices& broker, const metadata::Image& image,
         {.kind = reader.merges ? "merge" : "mirror", .name = reader.cluster_id});
   }
   if (!response.read_only) add_former_writers(topic.id, own, response);
-  for (const auto& [name, id] : image.topic_names()) {
-    const base::TopicName& other = image.topic(id)->name;
-    if (metadata::set_aside_from(image, other.view()) != topic.name.view()) continue;
+  const auto ban_of = [&](const base::TopicName& other) {
+    return erasure_ban(image, other, erased_config(broker, image, other));
+  };
+  for (const base::TopicName& other : made.copies()) {
     response.copies.push_back(
-        {.kind = "topic",
-         .name = other.value(),
-         .ban = erasure_ban(image, other, erased_config(broker, image, other))});
+        {.kind = std::string(erasure::kInTopic), .name = other.value(), .ban = ban_of(other)});
+  }
+  for (const TopicCopies::Suspect& other : made.suspects()) {
+    response.suspects.push_back({.name = other.name,
+                                 .ban = ban_of(other.name),
+                                 .takes_letters = other.takes_letters,
+                                 .fork_epoch = other.fork_epoch});
   }
 }
 
@@ -191,6 +197,9 @@ class ErasureHost final : public Feature {
  private:
   struct Run {
     explicit Run(rt::Loop& loop) : turn(loop) {}
+    [[nodiscard]] storage::DroppedSearch search_for(const CompactRequest& request) {
+      return {.salt = request.run, .key_hashes = request.key_hashes, .searched = &searched};
+    }
 
     base::Instant asked;
     erasure::WipeRule rule;
@@ -204,7 +213,8 @@ class ErasureHost final : public Feature {
   rt::Task<std::vector<ErasureQuestion>> ask_replicas(const metadata::Topic* topic,
                                                       const CompactRequest* request, bool tiered);
   rt::Task<> clear_disks(Run* run, const CompactRequest* request,
-                         const std::vector<ErasureQuestion>* replicas, CompactResponse* response);
+                         const std::vector<ErasureQuestion>* replicas, const TopicCopies* made,
+                         CompactResponse* response);
 
   BrokerServices* broker_;
   std::map<std::pair<base::Uuid, base::TopicId>, std::shared_ptr<Run>> runs_;
@@ -254,7 +264,7 @@ rt::Task<std::vector<ErasureQuestion>> ErasureHost::ask_replicas(const metadata:
 // The order matters: a compaction that has ended has left its files, which the listing then finds.
 rt::Task<> ErasureHost::clear_disks(Run* run, const CompactRequest* request,
                                     const std::vector<ErasureQuestion>* replicas,
-                                    CompactResponse* response) {
+                                    const TopicCopies* made, CompactResponse* response) {
   const storage::DiskErasure disks(broker_->storage());
   erasure::BrokerLook look{.compacted = true, .placement = response->placement};
   storage::DiskErasure::OpenLogs logs;
@@ -270,8 +280,8 @@ rt::Task<> ErasureHost::clear_disks(Run* run, const CompactRequest* request,
     if (!replica.path.empty()) logs[replica.path] = replica.cleaning;
   }
   const auto files = co_await disks.clear_files(
-      request->topic, std::move(logs), look.compacted,
-      {.salt = request->run, .key_hashes = request->key_hashes, .searched = &run->searched});
+      request->topic, std::move(logs), look.compacted, run->search_for(*request),
+      [made](const base::TopicName& name) { return made->kin_of(name); });
   look.left_files = files.size();
   const erasure::WipeRule::Wipe wipe = run->rule.decide(look);
   if (wipe != erasure::WipeRule::Wipe::kBegun) run->wipes.clear();
@@ -304,7 +314,8 @@ rt::Task<CompactResponse> ErasureHost::compact(RequestContext context, CompactRe
     broker_->shard(0).audit().topic_refusal(context, "delete", topic->name.view(), ban);
     co_return refuse(kPolicyViolation, std::move(ban));
   }
-  describe_erased(*broker_, *image, *topic, response);
+  const TopicCopies made(*image, *topic);
+  describe_erased(*broker_, *image, *topic, made, response);
   response.batch_bytes_max = std::min(settings.message_bytes_max, settings.segment_bytes);
   response.min_compaction_lag_ms = settings.min_compaction_lag.count();
   if (request.run.is_zero()) co_return response;
@@ -314,12 +325,21 @@ rt::Task<CompactResponse> ErasureHost::compact(RequestContext context, CompactRe
   const bool tiered =
       store != nullptr && config::is_tiered(topic->name.view(), settings, store->enabled());
   const auto replicas = co_await ask_replicas(topic, &request, tiered);
-  co_await clear_disks(run.get(), &request, &replicas, &response);
+  co_await clear_disks(run.get(), &request, &replicas, &made, &response);
   std::vector<LeftObjects> objects;
   if (store != nullptr && !replicas.empty() && replicas.front().answer.told.leads &&
       replicas.front().at.id.partition == base::PartitionIndex(0)) {
-    objects = co_await store->search_beside(topic->name, topic->id,
-                                            tiered ? topic->partitions.size() : 0);
+    const storage::DroppedSearch keys = run->search_for(request);
+    FoundBeside found =
+        co_await store->search_beside({.id = topic->id,
+                                       .tiered_partitions = tiered ? topic->partitions.size() : 0,
+                                       .names = made.names(),
+                                       .deleted = made.deleted(),
+                                       .keys = &keys});
+    objects = std::move(found.left);
+    for (std::string& cluster : found.restorers) {
+      response.copies.push_back({.kind = "restore", .name = std::move(cluster)});
+    }
   }
   for (const ErasureQuestion& replica : replicas) objects.push_back(replica.answer.objects);
   add_leftovers(erasure::kInStore, objects, response);

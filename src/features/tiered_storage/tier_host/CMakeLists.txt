@@ -1,1 +1,1 @@
-add_module(tier_host DEPS base config rt wire metadata storage objects tier tiering peers replication apis)
+add_module(tier_host DEPS base config rt wire record metadata storage objects tier tiering peers replication apis)

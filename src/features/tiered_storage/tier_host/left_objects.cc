@@ -1,11 +1,15 @@
 #include "tier_host/left_objects.h"
 
+#include <algorithm>
 #include <chrono>
+#include <memory>
 #include <string>
 #include <utility>
 
 #include "base/number_text.h"
 #include "base/result.h"
+#include "rt/work.h"
+#include "storage/erasure.h"
 #include "tier/names.h"
 #include "tiering/debts.h"
 #include "tiering/rescue.h"
@@ -15,76 +19,147 @@ namespace {
 
 // A client waits for the response.
 constexpr base::Duration kLeftObjectsTimeout = std::chrono::seconds(5);
+// Of one request. The next one goes on where it has ended.
+constexpr std::uint64_t kRescuedSearchBytesMax = std::uint64_t{16} << 20;
+
+record::Result<bool> chunk_has_value(const base::KeyHashes& keys, const base::SharedBytes& chunk) {
+  std::vector<record::BatchView> batches;
+  record::BatchIterator all(chunk);
+  while (const auto batch = TRY(all.next())) batches.push_back(*batch);
+  return storage::has_value_of(keys, batches);
+}
 
 struct ObjectSearch {
-  rt::Task<objects::Result<void>> search_topic(base::TopicId id, std::size_t tiered_partitions);
-  rt::Task<objects::Result<void>> search_rescued(std::string rescued, base::TopicName name);
-  rt::Task<objects::Result<void>> search_all_rescued(base::TopicName name);
+  enum class Rescued : std::uint8_t { kWithoutValue, kUnfinished, kMayHaveValue };
+
+  rt::Task<objects::Result<void>> search_topic(base::TopicId id, std::size_t tiered_partitions,
+                                               std::string what);
+  rt::Task<objects::Result<Rescued>> read_rescued(const tiering::Archive* archive,
+                                                  tier::Manifest manifest);
+  rt::Task<objects::Result<void>> search_rescued(std::string rescued);
+  rt::Task<objects::Result<void>> search_all();
+  rt::Task<objects::Result<void>> find_restorers();
 
   tiering::Tier* tier;
+  SearchBeside asked;
   objects::Limit limit{.timeout = kLeftObjectsTimeout};
-  std::vector<LeftObjects> left = {};
+  FoundBeside found = {};
+  std::uint64_t read_bytes = 0;
 };
 
 rt::Task<objects::Result<void>> ObjectSearch::search_topic(base::TopicId id,
-                                                           std::size_t tiered_partitions) {
+                                                           std::size_t tiered_partitions,
+                                                           std::string what) {
   const std::string prefix = tier::topic_prefix(tier->cluster_id(), id);
   const objects::Page all = CO_TRY(co_await tiering::list_all(&tier->store(), prefix, true, limit));
   if (!all.folders.empty() && tier->store().keeps_versions())
-    left.emplace_back(kVersionsStay, true);
+    found.left.emplace_back(kVersionsStay, true);
   for (const std::string& folder : all.folders) {
     const auto index =
         base::parse_integer(folder.substr(prefix.size(), folder.size() - prefix.size() - 1));
     if (index && std::cmp_less(*index, tiered_partitions)) continue;
     const tiering::Archive archive(tier->loop(), tier->store(), folder, limit);
     if (!CO_TRY(co_await tiering::has_records(&archive, &tier->store(), limit))) continue;
-    left.emplace_back(folder +
-                          " has records of a partition that is not tiered now. See `moldau "
-                          "tier check`",
-                      false);
+    found.left.emplace_back(folder + " has records of " + what + ". See `moldau tier check`",
+                            false);
   }
   co_return objects::Result<void>();
 }
 
-rt::Task<objects::Result<void>> ObjectSearch::search_rescued(std::string rescued,
-                                                             base::TopicName name) {
+rt::Task<objects::Result<ObjectSearch::Rescued>> ObjectSearch::read_rescued(
+    const tiering::Archive* archive, tier::Manifest manifest) {
+  // Only objects that the manifest names can be read.
+  if (!manifest.garbage.empty() || !CO_TRY(co_await archive->list_orphans(manifest)).empty()) {
+    co_return Rescued::kMayHaveValue;
+  }
+  const auto keys =
+      std::make_shared<const base::KeyHashes>(asked.keys->salt, asked.keys->key_hashes.span());
+  const auto segments = CO_TRY(co_await archive->all_segments(std::move(manifest)));
+  for (const tier::Segment& segment : segments) {
+    const std::string key = tier::object_key(archive->prefix(), segment.id, tier::kBatchesSuffix);
+    for (std::uint64_t& chunks = (*asked.keys->searched)[key]; chunks < segment.chunks.size();
+         ++chunks) {
+      if (read_bytes >= kRescuedSearchBytesMax) co_return Rescued::kUnfinished;
+      auto chunk = co_await archive->read_chunk(segment, chunks);
+      if (!chunk && chunk.error().is_damage) co_return Rescued::kMayHaveValue;
+      const base::SharedBytes bytes = CO_TRY(std::move(chunk));
+      const auto has_value = co_await rt::run_work(
+          tier->loop(), [keys, bytes] { return chunk_has_value(*keys, bytes); });
+      if (has_value.value_or(true)) co_return Rescued::kMayHaveValue;
+      read_bytes += bytes.size();
+    }
+  }
+  co_return Rescued::kWithoutValue;
+}
+
+rt::Task<objects::Result<void>> ObjectSearch::search_rescued(std::string rescued) {
   const objects::Page all = CO_TRY(
       co_await tiering::list_all(&tier->store(), tier::cluster_prefix(rescued), true, limit));
   for (const std::string& folder : all.folders) {
     const tiering::Archive archive(tier->loop(), tier->store(), folder + "0/", limit);
     // Without a manifest nobody knows whose records the folder has.
     const auto stored = co_await archive.load();
-    if (stored && stored->version && !tiering::is_rescued_from(stored->manifest.topic, name))
-      continue;
+    const bool is_named = stored && stored->version;
+    const auto is_origin = [&](const base::TopicName& name) {
+      return tiering::is_rescued_from(stored->manifest.topic, name);
+    };
+    if (is_named && std::ranges::none_of(asked.names, is_origin)) continue;
     if (!CO_TRY(co_await tiering::has_records(&archive, &tier->store(), limit))) continue;
-    left.emplace_back(
-        folder + " has rescued records. `moldau tier remove " + rescued + "` deletes them", true);
+    Rescued seen = Rescued::kMayHaveValue;
+    if (is_named) seen = CO_TRY(co_await read_rescued(&archive, stored->manifest));
+    if (seen == Rescued::kUnfinished) {
+      found.left.emplace_back(folder + " is being searched for the keys", false);
+    } else if (seen == Rescued::kMayHaveValue) {
+      found.left.emplace_back(folder +
+                                  " has rescued records with a value of the keys, or some that "
+                                  "cannot be read. `moldau tier remove " +
+                                  rescued + "` deletes them",
+                              true);
+    }
   }
   co_return objects::Result<void>();
 }
 
-rt::Task<objects::Result<void>> ObjectSearch::search_all_rescued(base::TopicName name) {
+rt::Task<objects::Result<void>> ObjectSearch::search_all() {
+  CO_TRY(co_await search_topic(asked.id, asked.tiered_partitions,
+                               "a partition that is not tiered now"));
+  for (const base::TopicId& id : asked.deleted) {
+    CO_TRY(co_await search_topic(id, 0, "a deleted topic, which the brokers have yet to remove"));
+  }
   const auto folders =
       CO_TRY(co_await tiering::rescue_folders(&tier->store(), tier->cluster_id(), limit));
-  for (const std::string& rescued : folders) CO_TRY(co_await search_rescued(rescued, name));
+  for (const std::string& rescued : folders) CO_TRY(co_await search_rescued(rescued));
+  co_return objects::Result<void>();
+}
+
+// A restore leaves a note for each topic in its own cluster's folder.
+rt::Task<objects::Result<void>> ObjectSearch::find_restorers() {
+  const std::string own = tier::cluster_prefix(tier->cluster_id());
+  const objects::Page all = CO_TRY(co_await tiering::list_all(&tier->store(), "", true, limit));
+  for (const std::string& folder : all.folders) {
+    if (folder == own) continue;
+    const std::string note = folder + "restores/" + own + asked.id.to_string();
+    if (co_await tier->store().size(note, limit)) {
+      found.restorers.push_back(folder.substr(0, folder.size() - 1));
+    }
+  }
   co_return objects::Result<void>();
 }
 
 }  // namespace
 
-rt::Task<std::vector<LeftObjects>> find_left_objects(tiering::Tier* tier, base::TopicName name,
-                                                     base::TopicId id,
-                                                     std::size_t tiered_partitions) {
-  ObjectSearch search{.tier = tier};
+rt::Task<FoundBeside> find_left_objects(tiering::Tier* tier, SearchBeside asked) {
+  ObjectSearch search{.tier = tier, .asked = std::move(asked)};
   std::string failure = tier->read_trouble();
   if (failure.empty()) {
-    auto searched = co_await search.search_topic(id, tiered_partitions);
-    if (searched) searched = co_await search.search_all_rescued(std::move(name));
-    if (searched) co_return std::move(search.left);
+    const auto searched = co_await search.search_all();
+    // The cluster may have no right to other folders, and their copies are not its to erase.
+    if (searched) std::ignore = co_await search.find_restorers();
+    if (searched) co_return std::move(search.found);
     failure = searched.error().message;
   }
-  search.left.emplace_back("the store was not searched: " + failure, false);
-  co_return std::move(search.left);
+  search.found.left.emplace_back("the store was not searched: " + failure, false);
+  co_return std::move(search.found);
 }
 
 }  // namespace moldau::broker

@@ -14,9 +14,6 @@ inline constexpr const char* kVersionsStay =
     "the bucket keeps deleted objects as older versions, until a lifecycle rule expires them";
 
 // See RemoteStorage::search_beside().
-[[nodiscard]] rt::Task<std::vector<LeftObjects>> find_left_objects(tiering::Tier* tier,
-                                                                   base::TopicName name,
-                                                                   base::TopicId id,
-                                                                   std::size_t tiered_partitions);
+[[nodiscard]] rt::Task<FoundBeside> find_left_objects(tiering::Tier* tier, SearchBeside asked);
 
 }  // namespace moldau::broker

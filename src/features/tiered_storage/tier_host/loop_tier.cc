@@ -48,11 +48,9 @@ class LoopTier final : public RemoteStorage {
 
   bool awaits_comparison() const override { return tier() != nullptr && !tier()->has_compared(); }
 
-  rt::Task<std::vector<LeftObjects>> search_beside(base::TopicName name, base::TopicId id,
-                                                   std::size_t tiered_partitions) override {
-    if (!enabled()) co_return std::vector<LeftObjects>();
-    co_return co_await find_left_objects(&partitions().tier(), std::move(name), id,
-                                         tiered_partitions);
+  rt::Task<FoundBeside> search_beside(SearchBeside search) override {
+    if (!enabled()) co_return FoundBeside();
+    co_return co_await find_left_objects(&partitions().tier(), std::move(search));
   }
 
   rt::Task<> stop() override {

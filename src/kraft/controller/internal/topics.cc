@@ -16,6 +16,7 @@
 #include "controller/internal/topic_rules.h"
 #include "controller/topic_name.h"
 #include "metadata/default_copies.h"
+#include "metadata/fork_notes.h"
 #include "metadata/reserved_topics.h"
 #include "security/fork_ticket.h"
 #include "wire/fork_source.h"
@@ -288,6 +289,17 @@ ApiError plan_fork(const View& view, const Context& context, const config::Layer
       minimum_of_plan(view, layers, plan), plan.assignments);
 }
 
+void add_fork_note(const View& view, const Context& context, const Creatable& topic,
+                   const base::TopicId& id, std::vector<metadata::Record>& records) {
+  const metadata::Topic* source = view.image().topic(wire::fork_source_in(topic.unknown_tags));
+  if (source == nullptr) return;
+  for (wire::ConfigRecord& note : metadata::note_new_fork(
+           view.image(), *source,
+           {.id = id, .time = context.wall_now, .name = topic.name.value(), .sources = {}})) {
+    records.push_back(view.record(std::move(note)));
+  }
+}
+
 std::expected<Plan, ApiError> plan_topic(const View& view, const Context& context,
                                          const config::Layers& layers, const Creatable& topic) {
   if (auto error = check_new_name(view, topic.name.value()); error.failed()) {
@@ -403,6 +415,7 @@ Decision<wire::CreateTopicsResponse> create_topics(const View& view, const Conte
     const base::TopicId id = plan->id.value_or(base::TopicId(base::Uuid::random(context.chance)));
     const std::size_t first = decision.records.size();
     add_records(view, layers, topic->name, id, *plan, decision.records);
+    if (plan->id) add_fork_note(view, context, *topic, id, decision.records);
     if (!metadata::is_clusters_own(topic->name.view()) ||
         plan->assignments.size() > kOwnPartitionsAlways) {
       if (auto error = view.admit(decision.records, first, Claim::kBulk); error.failed()) {
