@@ -6,6 +6,7 @@ set(coord ${PROJECT_SOURCE_DIR}/src/broker/coord/internal)
 set(src ${PROJECT_SOURCE_DIR}/src)
 set(links ${src}/features/cluster_links)
 set(tiering ${src}/features/tiered_storage/tiering)
+set(backup ${src}/features/tiered_storage/backup)
 add_test_binary(sim_planted_test TIER sim OPTIMISED
   SOURCES planted_test.cc
           ${storage}/log/committer.cc ${storage}/cleaner/compaction.cc
@@ -46,6 +47,8 @@ add_test_binary(sim_planted_test TIER sim OPTIMISED
           ${links}/links/cut_plan.cc ${links}/links/epoch_plan.cc
           ${links}/links/mirror_plan.cc ${links}/links/settings_plan.cc
           ${links}/link_verify/verify.cc
+          ${backup}/restore_cut.cc ${backup}/restore_plan.cc
+          ${backup}/status.cc ${backup}/take_over.cc
   DEPS sim)
 target_compile_definitions(sim_planted_test PRIVATE MOLDAU_PLANTED_BUGS)
 # Optimised in full, these files take longer to compile than all of the test's worlds to run.

@@ -200,6 +200,7 @@ INSTANTIATE_TEST_SUITE_P(
                       Plant{PlantedBug::kFailedPutCommitted, "tier", "which is absent"},
                       Plant{PlantedBug::kAbortsNotCopied, "tier", "an aborted read"},
                       Plant{PlantedBug::kChunkNotChecked, "tier"},
+                      Plant{PlantedBug::kRestoreDropsLock, "tier", "changed the protection", {}, 3},
                       Plant{PlantedBug::kOrphansKept, "tier", "stays orphaned"}));
 
 INSTANTIATE_TEST_SUITE_P(OfAnErasure, PlantedBugs,
@@ -213,6 +214,9 @@ INSTANTIATE_TEST_SUITE_P(OfAYear, PlantedBugs,
 INSTANTIATE_TEST_SUITE_P(
     OfEras, PlantedBugs,
     ::testing::Values(
+        Plant{PlantedBug::kOlderDisksTakeOver, "eras", "takes over, and lacks"},
+        Plant{PlantedBug::kRestoredOffsetsAhead, "eras", "skips the work"},
+        Plant{PlantedBug::kSyncIgnoresLag, "eras", "a sync succeeds"},
         Plant{PlantedBug::kCopyChangesStore, "eras", "does not own the store"},
         Plant{PlantedBug::kLaterProducersKept, "eras", "acknowledged, and nowhere", {}, 86},
         Plant{PlantedBug::kErasedKeyStays, "eras", "deleted, and back", {}, 50}));
