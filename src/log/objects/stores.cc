@@ -70,9 +70,10 @@ Stores::Stores(rt::Loops loops, const config::BrokerConfig& config)
 
 rt::Task<std::expected<void, std::string>> Stores::check_settings() const {
   if (!problem_.empty()) co_return std::unexpected(problem_);
-  // Releases before 0.22.0 have created stores there.
-  if (default_folder_.empty() || co_await loops_.front()->disk().info(default_folder_))
-    co_return {};
+  if (default_folder_.empty()) co_return {};
+  // Releases before 0.22.0 have created stores there. The Debian package creates an empty folder.
+  const auto found = co_await loops_.front()->disk().list(default_folder_);
+  if (found && !found->empty()) co_return {};
   co_return std::unexpected(
       "remote.log.storage.system.enable needs moldau.tier.url, because a store beside the data "
       "would be lost with it. Set it to s3://BUCKET/PREFIX, or to file:///PATH on another disk");

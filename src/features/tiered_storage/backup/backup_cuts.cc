@@ -105,9 +105,9 @@ rt::Task<RenewedCuts> renew_cuts(broker::BrokerServices* node, cuts::Cuts* taker
   }
   if (fresh) {
     // Only the leaders of partitions that have grown are asked.
-    Ends before = kept.empty() ? Ends() : stable_ends_of(kept.back());
+    Ends before = kept.empty() ? Ends() : ends_of(kept.back());
     for (const auto& [id, end] : uncopied) before.erase(id);
-    uncopied = stable_ends_of(*fresh);
+    uncopied = ends_of(*fresh);
     std::erase_if(uncopied, [&](const auto& one) { return one.second <= before[one.first]; });
     kept.push_back(std::move(*fresh));
   } else {

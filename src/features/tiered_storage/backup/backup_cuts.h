@@ -20,7 +20,7 @@ struct RenewedCuts {
   // For each partition whose uploads have not reached the newest cut, the offset that they must
   // reach.
   Ends awaited;
-  // The last stable offsets at the new cut, of the partitions whose uploads have not reached them.
+  // The ends of the new cut that the uploads have not reached.
   Ends uncopied;
 };
 

@@ -124,11 +124,11 @@ std::optional<wire::Cut> own_cut_of(const wire::TierBackup& backup) {
   return cut ? std::optional(std::move(*cut)) : std::nullopt;
 }
 
-Ends stable_ends_of(const wire::Cut& cut) {
+Ends ends_of(const wire::Cut& cut) {
   Ends ends;
   for (const wire::Cut::Topic& topic : cut.topics) {
     std::int32_t index = 0;
-    for (const base::Offset end : topic.stable_ends) {
+    for (const base::Offset end : topic.ends) {
       ends[{topic.topic_id, base::PartitionIndex(index++)}] = end;
     }
   }

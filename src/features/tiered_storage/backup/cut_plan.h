@@ -44,8 +44,8 @@ void drop_spare_cuts(std::vector<wire::Cut>& cuts, const wire::TierBackup& backu
 
 // Returns the cut that was taken for the backup, after its groups' offsets were read.
 [[nodiscard]] std::optional<wire::Cut> own_cut_of(const wire::TierBackup& backup);
-// Returns the last stable offsets of the partitions that the cut covers.
-[[nodiscard]] Ends stable_ends_of(const wire::Cut& cut);
+// Returns the ends of the partitions that the cut covers.
+[[nodiscard]] Ends ends_of(const wire::Cut& cut);
 // Returns INT64_MAX for each partition whose uploads the backup's cuts wait for.
 [[nodiscard]] Ends unknown_ends(const wire::TierBackup& backup);
 // Lowers each of `later` to what the partition had at the cut, where the cut tells that.

@@ -72,7 +72,7 @@ void tell_uncopied(Job& job, const OldCluster& old, const Ends& ends, const Ends
       if (overdue.contains(id)) {
         name_loss(job, word::kBehind, name,
                   lack +
-                      ". Its uploads had stopped for longer than moldau.tier.sync.ms. If that "
+                      ". Its uploads had been held up for longer than moldau.tier.sync.ms. If that "
                       "cluster can still start, run `moldau tier sync` there");
       } else {
         job.remark(word::kBehind, name, lack + " and has not copied");
@@ -172,7 +172,7 @@ rt::Task<Outcome<void>> choose_offsets(Job* job, OldCluster* old, BackupFolder* 
     if (cut) {
       ends = ends_at(*cut, std::move(ends));
       if (last.empty()) last = ends;
-      if (backup->time < due) overdue.merge(unmet(stable_ends_of(*cut), stored.ends));
+      if (backup->time < due) overdue.merge(unmet(ends_of(*cut), stored.ends));
     }
     if (unmet(ends, restored).empty()) break;
     NewestBackup older = CO_TRY(co_await backups->newest(newest.life, newest.number));
