@@ -203,9 +203,10 @@ INSTANTIATE_TEST_SUITE_P(
                       Plant{PlantedBug::kRestoreDropsLock, "tier", "changed the protection", {}, 3},
                       Plant{PlantedBug::kOrphansKept, "tier", "stays orphaned"}));
 
-INSTANTIATE_TEST_SUITE_P(OfAnErasure, PlantedBugs,
-                         ::testing::Values(Plant{PlantedBug::kJournalTakenForWiped, "erasure",
-                                                 "an erased value is in"}));
+INSTANTIATE_TEST_SUITE_P(
+    OfAnErasure, PlantedBugs,
+    ::testing::Values(Plant{PlantedBug::kJournalTakenForWiped, "erasure", "an erased value is in"},
+                      Plant{PlantedBug::kForksNotSearched, "erasure", "an erased value is in"}));
 
 INSTANTIATE_TEST_SUITE_P(OfAYear, PlantedBugs,
                          ::testing::Values(Plant{PlantedBug::kDeletedIndexesKept, "year",
@@ -232,7 +233,9 @@ INSTANTIATE_TEST_SUITE_P(
                       Plant{PlantedBug::kLockedMinimumLowered, "holds", kProtectedGone},
                       Plant{PlantedBug::kLockRemoved, "holds", kProtectedGone},
                       Plant{PlantedBug::kLockEndsWithoutNotice, "holds", kProtectedGone},
-                      Plant{PlantedBug::kLockTrustsProducers, "holds", kProtectedGone}));
+                      Plant{PlantedBug::kLockTrustsProducers, "holds", kProtectedGone},
+                      Plant{PlantedBug::kHoldReturnsEarly, "holds", kProtectedGone},
+                      Plant{PlantedBug::kRestoreDropsLock, "holds", kProtectedGone}));
 
 INSTANTIATE_TEST_SUITE_P(
     OfLookups, PlantedBugs,

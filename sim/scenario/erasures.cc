@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "client/admin.h"
 #include "client/producer.h"
+#include "client/topic_fork.h"
 #include "eraser/eraser.h"
 #include "eraser/key_search.h"
 #include "sim/scenario/errand.h"
@@ -26,7 +27,7 @@ using namespace std::chrono_literals;
 constexpr std::uint64_t kErasureStream = 0x6572617365000000ULL;
 constexpr std::int32_t kPeoplePartitions = 2;
 constexpr int kErasedPeople = 3;
-constexpr int kErasureAttemptsMax = 5;
+constexpr int kErasureAttemptsMax = 6;
 
 base::TopicName people_topic() { return base::TopicName(kCompactedTopic); }
 std::string person_key(int person) { return "person-" + std::to_string(person); }
@@ -56,6 +57,22 @@ rt::Task<client::ClientResult<bool>> write_people(client::Cluster* cluster, int 
   if (sent) sent = co_await producer.flush();
   co_await producer.close();
   CO_TRY(sent);
+  co_return true;
+}
+
+rt::Task<client::ClientResult<bool>> fork_people(client::Cluster* cluster, base::TopicName source,
+                                                 base::TopicName name) {
+  CO_TRY(co_await client::fork_topic(cluster, {.source = source, .name = name}));
+  co_return true;
+}
+
+// A response that was lost makes the topic unknown to the next request.
+rt::Task<client::ClientResult<bool>> delete_fork(client::Cluster* cluster, base::TopicName name) {
+  const auto outcomes = CO_TRY(co_await client::Admin(*cluster).delete_topics({name}));
+  const auto& result = outcomes.at(0).result;
+  if (!result && result.error().code != wire::ErrorCode::kUnknownTopicOrPartition) {
+    co_return std::unexpected(result.error());
+  }
   co_return true;
 }
 
@@ -174,10 +191,36 @@ class ErasureWorld {
       if (*receipt && std::ranges::all_of((*receipt)->remaining, &is_set_aside)) {
         return names_all((*receipt)->remaining, person) && world_.heal();
       }
-      if (!world_.heal()) return false;
+      if (!world_.heal() || (*receipt && !delete_named_fork((*receipt)->remaining))) return false;
     }
     trial().problems().add("an erasure does not end in a cluster that is well: " + why);
     return false;
+  }
+
+  // Sometimes only a deleted fork connects the one that stays with the topic.
+  bool fork() {
+    const base::TopicName first("people-then");
+    const base::TopicName second("people-test");
+    const auto make = [this](const base::TopicName& source, const base::TopicName& name) {
+      fork_ = name;
+      return demand_errand(world_, operator_client(), "a fork", &fork_people, source, name)
+          .has_value();
+    };
+    if (!make(people_topic(), first)) return false;
+    if (rng_.chance(1, 2)) return true;
+    return make(first, second) &&
+           demand_errand(world_, operator_client(), "a deletion", &delete_fork, first);
+  }
+
+  // As the receipt advises. The next erasure has to see to the fork's files and objects.
+  bool delete_named_fork(const std::vector<erasure::Remaining>& remaining) {
+    const auto has_value = [this](const erasure::Remaining& left) {
+      return left.place == erasure::kInTopic && left.reason.starts_with(fork_.view()) &&
+             left.reason.contains("has a value");
+    };
+    if (std::ranges::none_of(remaining, has_value)) return true;
+    trial().mark("a fork has the value");
+    return demand_errand(world_, operator_client(), "a deletion", &delete_fork, fork_).has_value();
   }
 
   static bool is_set_aside(const erasure::Remaining& left) {
@@ -212,6 +255,7 @@ class ErasureWorld {
                          {"delete.retention.ms", one_of(rng_, {"0", "3600000"})}};
     if (!demand_errand(world_, operator_client(), "a creation", &create_people, configs))
       return false;
+    const auto forked_before = static_cast<int>(rng_.below(2 * std::uint64_t{kErasedPeople}));
     for (int person = 0; person < kErasedPeople; ++person) {
       if (!demand_errand(world_, operator_client(), "a write", &write_people, person) ||
           !world_.run_up_to(6s)) {
@@ -219,7 +263,7 @@ class ErasureWorld {
       }
       if (holders(person).empty())
         trial().problems().add("the search finds no value that is there");
-      if (!erase(person)) return false;
+      if ((person == forked_before && !fork()) || !erase(person)) return false;
     }
     const auto kept =
         demand_errand(world_, operator_client(), "a read", &find_person, kErasedPeople);
@@ -232,6 +276,7 @@ class ErasureWorld {
   bool tiered_;
   ClusterWorld world_;
   TieredCluster tier_;
+  base::TopicName fork_;
   std::shared_ptr<bool> erasing_;  // whether the attempt for which a crash is planned still runs
 };
 

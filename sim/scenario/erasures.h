@@ -9,9 +9,9 @@
 
 namespace moldau::sim {
 
-inline constexpr std::array<std::string_view, 5> kErasureMarks = {
+inline constexpr std::array<std::string_view, 6> kErasureMarks = {
     "key erased",           "key erased from the store", "erasure unfinished",
-    "crash during erasure", "partition reassigned",
+    "crash during erasure", "partition reassigned",      "a fork has the value",
 };
 
 [[nodiscard]] WorldReport run_erasure(const WorldOptions& options);

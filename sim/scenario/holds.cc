@@ -17,6 +17,7 @@
 #include "sim/scenario/era_operator.h"
 #include "sim/scenario/plan.h"
 #include "sim/scenario/region_setup.h"
+#include "tier/names.h"
 
 namespace moldau::sim {
 namespace {
@@ -30,10 +31,12 @@ constexpr const char* kHeldTopic = "held";
 constexpr const char* kLockedTopic = "locked";  // its producer's clock is two minimums behind
 constexpr const char* kBriefTopic = "brief";    // its minimum passes within the world
 constexpr const char* kPlainTopic = "plain";
+constexpr const char* kRacedTopic = "raced";  // it is protected while its records expire
 constexpr base::Milliseconds64 kLockedMinimum = 1h;
 constexpr base::Milliseconds64 kBriefMinimum = 20s;
 // Retention, the cleaner and the tier each have several turns in this time.
 constexpr base::Duration kCleanUpTime = 4s;
+constexpr base::Duration kSlowWriteMax = 20s;
 
 client::SettingChange hold_change(std::string_view key, std::optional<std::string> value,
                                   HoldEdit edit = HoldEdit::kReplace) {
@@ -96,7 +99,7 @@ class HoldScript {
   WorldReport run() {
     bool well = begin();
     for (std::uint64_t left = 2 + rng().below(2); well && left > 0; --left) well = round();
-    static_cast<void>(well && restore() && end());
+    static_cast<void>(well && race() && restore() && end() && take_over());
     return world_.report();
   }
 
@@ -106,7 +109,8 @@ class HoldScript {
 
   bool create(const char* name, RegionSettings settings) {
     settings.emplace_back("internal.segment.bytes", "1000");
-    if (name == std::string_view(kLockedTopic) || rng().chance(2, 3))
+    if (name == std::string_view(kLockedTopic) || name == std::string_view(kRacedTopic) ||
+        rng().chance(2, 3))
       settings.emplace_back("remote.storage.enable", "true");
     return person_.create_topic(
         site_, {.name = base::TopicName(name), .partitions = 1, .configs = std::move(settings)});
@@ -136,15 +140,13 @@ class HoldScript {
     return created && world_.run_for(1s);
   }
 
-  void write() {
-    for (const char* topic : {kHeldTopic, kLockedTopic, kBriefTopic, kPlainTopic}) {
-      for (std::uint64_t left = 2 + rng().below(4); left > 0; --left) {
-        const std::size_t number = world_.ledger().add({.topic = topic, .key = "key"});
-        const base::Instant before = now();
-        if (!world_.ask(site_, &write_held, topic, number)) continue;
-        world_.ledger().acknowledge(site_.history, number);
-        written_[topic][number] = before;
-      }
+  void write(const char* topic) {
+    for (std::uint64_t left = 2 + rng().below(4); left > 0; --left) {
+      const std::size_t number = world_.ledger().add({.topic = topic, .key = "key"});
+      const base::Instant before = now();
+      if (!world_.ask(site_, &write_held, topic, number)) continue;
+      world_.ledger().acknowledge(site_.history, number);
+      written_[topic][number] = before;
     }
   }
 
@@ -171,13 +173,13 @@ class HoldScript {
                          rng().chance(1, 2) ? std::nullopt : std::optional<std::string>(""))});
   }
 
-  void try_to_unlock() {
-    const base::Timestamp soon = world_.ask(site_, &time_of_holder) + 500;
-    attempt(site_, kLockedTopic, {hold_change(config::kRetentionLockKey, std::nullopt)});
-    attempt(site_, kLockedTopic,
+  void try_to_unlock(const EraSite& site) {
+    const base::Timestamp soon = world_.ask(site, &time_of_holder) + 500;
+    attempt(site, kLockedTopic, {hold_change(config::kRetentionLockKey, std::nullopt)});
+    attempt(site, kLockedTopic,
             {hold_change(config::kRetentionLockKey, std::to_string(soon.value()))});
     static_cast<void>(world_.run_for(1s));
-    attempt(site_, kLockedTopic, {hold_change(config::kMinRetentionKey, "1")});
+    attempt(site, kLockedTopic, {hold_change(config::kMinRetentionKey, "1")});
   }
 
   // The next hold is placed before the last one is released, so the topic is always held.
@@ -191,22 +193,26 @@ class HoldScript {
   }
 
   bool round() {
-    write();
+    for (const char* topic : {kHeldTopic, kLockedTopic, kBriefTopic, kPlainTopic}) write(topic);
     if (!world_.run_for(up_to(rng(), kCleanUpTime))) return false;
     site_.process(rng().below(site_.shape().nodes)).crash(power_or_process(rng()));
     ++world_.crashes;
     pass_hold_on();
     try_to_remove(site_);
-    try_to_unlock();
+    try_to_unlock(site_);
     if (rng().chance(1, 3)) site_.crash(CrashKind::kPower);
     return world_.start(site_) && world_.run_for(kCleanUpTime) &&
            keeps(site_, {kHeldTopic, kLockedTopic, kBriefTopic});
   }
 
+  bool read(const EraSite& site, Served& served) {
+    const auto obstacle = [&] { return (served = world_.read(site)).obstacle; };
+    return world_.await(obstacle, site.name() + " cannot be read");
+  }
+
   bool keeps(const EraSite& site, const std::vector<std::string>& topics) {
     Served served;
-    const auto obstacle = [&] { return (served = world_.read(site)).obstacle; };
-    if (!world_.await(obstacle, site.name() + " cannot be read")) return false;
+    if (!read(site, served)) return false;
     for (const std::string& topic : topics) {
       for (const auto& [number, at] : written_[topic]) {
         if (served.offsets.contains(number)) continue;
@@ -218,12 +224,79 @@ class HoldScript {
     return true;
   }
 
-  bool restore() {
+  bool sync() {
     const auto unsynced = [this] {
       return alarms_of(person_.run(site_, client::tier_request(wire::TierCommand::kSync)));
     };
+    return world_.await(unsynced, "the store lacks records");
+  }
+
+  // Lets the records expire, and returns while the store sits on one of the manifest's next writes.
+  bool begin_slow_expiry() {
+    const std::string folder =
+        tier::topic_prefix(world_.cluster_id(), site_.image()->topic(kRacedTopic)->id);
+    const BucketFault delay = one_of(rng(), {BucketFault::kSlow, BucketFault::kLate});
+    const auto usual = world_.store().choose_fault;
+    // The first write tells of the new setting.
+    std::uint64_t writes_left = 1 + rng().below(2);
+    world_.store().choose_fault = [&](const rt::Loop& loop, BucketCall call,
+                                      const std::string& key) {
+      const BucketFault fault = usual(loop, call, key);
+      if (call != BucketCall::kPutIf || !key.starts_with(folder) || writes_left == 0) return fault;
+      return --writes_left == 0 ? delay : fault;
+    };
+    const bool set = person_.set(site_, kRacedTopic, {hold_change("retention.ms", "1")});
+    if (world_.simulation().run_until([&] { return writes_left == 0; }, kCleanUpTime)) {
+      world_.mark("a hold races with an expiry");
+    }
+    world_.store().choose_fault = usual;
+    return set;
+  }
+
+  // What a reader gets once the protection has been confirmed stays.
+  bool race() {
+    if (!create(kRacedTopic, {{"retention.ms", "-1"}, {"local.retention.ms", "1"}})) return false;
+    write(kRacedTopic);
+    if (!sync() || !begin_slow_expiry()) return false;
+    const HoldChanges protecting{
+        rng().chance(1, 2)
+            ? hold_change(config::kHoldsKey, "late", HoldEdit::kAppend)
+            : hold_change(config::kMinRetentionKey, std::to_string(kLockedMinimum.count()))};
+    const auto unconfirmed = [&] {
+      const HoldDone done = world_.ask(site_, &alter_held, kRacedTopic, protecting);
+      return done ? std::string() : done.error().message;
+    };
+    Served served;
+    if (!world_.await(unconfirmed, "a protection is never confirmed") || !read(site_, served)) {
+      return false;
+    }
+    std::erase_if(written_[kRacedTopic],
+                  [&](const auto& one) { return !served.offsets.contains(one.first); });
+    return world_.run_for(kSlowWriteMax) && keeps(site_, {kRacedTopic});
+  }
+
+  // The restored topic is the only copy, so its lock binds the new cluster.
+  bool take_over() {
+    if (rng().chance(1, 2)) return true;
+    if (!sync()) return false;
+    world_.discard(site_);
+    EraSite& heir = world_.add_stranger("heir", &world_.store());
+    heir.history.owns_store = true;
+    wire::ManageTierRequest request = client::tier_request(wire::TierCommand::kRestore);
+    request.from = world_.cluster_id();
+    request.take_over = true;
+    const auto alarms = [&] { return alarms_of(person_.run(heir, request)); };
+    if (!world_.start(heir) || !world_.await(alarms, "the take-over fails")) return false;
+    try_to_unlock(heir);
+    try_to_remove(heir);
+    if (!world_.run_for(kCleanUpTime) || !keeps(heir, {kLockedTopic})) return false;
+    world_.mark("a take-over keeps the lock");
+    return true;
+  }
+
+  bool restore() {
     EraSite& spare = world_.add_stranger("spare", &world_.store());
-    if (!world_.start(spare) || !world_.await(unsynced, "the store lacks records")) return false;
+    if (!world_.start(spare) || !sync()) return false;
     wire::ManageTierRequest request = client::tier_request(wire::TierCommand::kRestore);
     request.from = world_.cluster_id();
     const auto says_unlocked = [](const auto& one) { return one.text.contains("not its lock"); };

@@ -9,9 +9,14 @@
 
 namespace moldau::sim {
 
-inline constexpr std::array<std::string_view, 5> kHoldMarks = {
-    "a compacted topic is held", "an expiring topic is held", "refused",
-    "a hold is released beside another", "a restored cluster protects the records"};
+inline constexpr std::array<std::string_view, 7> kHoldMarks = {
+    "a compacted topic is held",
+    "an expiring topic is held",
+    "refused",
+    "a hold is released beside another",
+    "a restored cluster protects the records",
+    "a hold races with an expiry",
+    "a take-over keeps the lock"};
 
 [[nodiscard]] WorldReport run_holds(const WorldOptions& options);
 
