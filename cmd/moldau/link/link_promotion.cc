@@ -68,11 +68,16 @@ boost::json::object with_remarks(boost::json::object document, const Claims& cla
   return document;
 }
 
-void warn_of(const TopicRemarks& remarks, std::string_view between = ": ") {
+void warn_of(const TopicRemarks& remarks, const std::string& between) {
+  for (const client::TopicRemark& one : remarks)
+    print_error("topic " + one.topic.value() + between + one.reason);
+}
+
+// A remark about a group comes with each of its topics.
+void warn_once_of(const TopicRemarks& remarks) {
   std::set<std::string_view> said;
   for (const client::TopicRemark& one : remarks) {
-    if (between != ": " || said.insert(one.reason).second)
-      print_error("topic " + one.topic.value() + std::string(between) + one.reason);
+    if (said.insert(one.reason).second) warn_of({one}, ": ");
   }
 }
 
@@ -105,7 +110,7 @@ std::string some_topics(const std::vector<base::TopicName>& topics) {
 
 template <class Claims>
 void warn_of_differences(const Claims& claims) {
-  warn_of(claims.notes);
+  warn_once_of(claims.notes);
   if (!claims.topics_deleted.empty()) {
     print_error("the source has deleted " + some_topics(claims.topics_deleted) +
                 ". The switchover leaves each such mirror read-only: delete it with moldau topic "
@@ -408,7 +413,7 @@ rt::Task<int> fail_over(client::Cluster* cluster, const LinkOptions* options) {
     print_error("group " + one.group->value() + " keeps its own offsets of topic " +
                 one.topic.value() + ". " + one.reason);
   }
-  warn_of(claims->state_left_out);
+  warn_once_of(claims->state_left_out);
   const LinkAccess access = co_await access_of_link(cluster, options->name);
   warn_of_access(*options, access);
   if (!access.empty()) {

@@ -463,10 +463,11 @@ void add_losses(const ToldLink& before, bool latest, FailoverClaims& claims) {
   if (latest || std::ranges::none_of(claims.promoted, &FailedOverTopic::at_cut)) return;
   for (const FailedOverTopic& failed : claims.promoted) {
     const ToldTopic* was = told_since(topics, failed.topic.name, -1);
-    if (was == nullptr || failed.topic.earlier || was->at_cut || was->cut_doubts.empty()) continue;
-    claims.losses.push_back("Topic " + was->name.value() +
-                            " has ended at an older cut than the others, so transactions can be "
-                            "torn.");
+    if (was == nullptr || failed.topic.earlier || was->at_cut) continue;
+    if (was->cut_doubts.empty() && failed.side_topic.empty()) continue;
+    claims.losses.push_back(
+        "Topic " + was->name.value() +
+        " has not ended at the cut of the others, so transactions can be torn.");
   }
 }
 

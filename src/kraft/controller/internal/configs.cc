@@ -306,7 +306,7 @@ void add_records(const View& view, const ConfigResource& resource, const Changed
     record.name = key;
     record.value = value;
     records.push_back(view.record(std::move(record)));
-    if (key.ends_with("cleanup.policy") || key.contains("retention.")) {
+    if (key.ends_with("cleanup.policy")) {
       view.add_link_notes(records, records.size() - 1);
     }
     if (resource.type != ResourceType::kBroker || key != kCordonedDirs || value != "*") continue;
