@@ -218,7 +218,8 @@ def change_links(cluster):
 
 def change_tier(cluster):
     """On a cluster of its own, because the tier raises moldau.version."""
-    settings = AUDITED | {"remote.log.storage.system.enable": "true"}
+    settings = AUDITED | {"remote.log.storage.system.enable": "true",
+                          "moldau.tier.url": f"file://{cluster.folder}/store"}
     with Cluster(cluster.folder / "tiered", 1, settings) as tiered:
         tiered.run("tier", "sync")
         wait_for_entry(tiered, "began a sync of the tier", request="ManageTier")

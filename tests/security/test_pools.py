@@ -42,7 +42,8 @@ class Site(contextlib.ExitStack):
 
     def __init__(self, folder, settings, roles=1):
         super().__init__()
-        self.cluster = Cluster(folder, roles, SECURED | settings)
+        self.cluster = Cluster(folder, roles,
+                               SECURED | {"moldau.tier.url": f"file://{folder}/store"} | settings)
         self.node, self.numbers = self.cluster[1], itertools.count(1)
         self.kept, self.topic_id = {}, b""
         for node in self.cluster:

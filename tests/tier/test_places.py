@@ -19,6 +19,15 @@ def test_malformed_settings_end_the_start(folder):
         expect(done.returncode != 0 and words in done.stdout + done.stderr, done)
 
 
+def test_a_new_tier_needs_its_url(folder):
+    (folder / "data-tier").mkdir()
+    done = subprocess.run([MOLDAU, "start", "--data-dir", folder / "data",
+                           "--override", "remote.log.storage.system.enable=true",
+                           "--override", "moldau.http.listener="],
+                          capture_output=True, text=True, timeout=60, check=False)
+    expect(done.returncode != 0 and "needs moldau.tier.url" in done.stdout + done.stderr, done)
+
+
 def test_a_directory_bucket_ends_the_start(folder):
     """The node has no credentials, so it cannot send a request to AWS."""
     done = subprocess.run([MOLDAU, "start", "--data-dir", folder / "data",

@@ -1,11 +1,28 @@
 """Protected records stay in the store, and in a restored cluster."""
 
+import contextlib
+
 from tests.lib.harness import expect
-from tests.tier.sites import Site, found
+from tests.tier.sites import Site, found, moved_away
 from tests.tier.test_removal import let_two_days_pass
 
 HOLDS, MINIMUM, LOCK = (f"moldau.retention.{key}" for key in ("holds", "min.ms", "lock"))
 VALUES = ["1", "2", "3"]
+
+
+@contextlib.contextmanager
+def without_newer_backups(site):
+    """Ends the cluster before a backup has what the block changes."""
+    backups = set(site.objects("0001-*"))
+    yield
+    site[1].kill()
+    for path in set(site.objects("0001-*")) - backups:
+        path.unlink()
+
+
+def wait_for_manifests(site, key, count):
+    site.wait(f"{count} manifests have {key}", lambda: count == sum(
+        key.encode() in path.read_bytes() for path in site.objects("manifest")))
 
 
 def test_held_records_leave_the_disks_but_not_the_store_and_are_restored(folder):
@@ -35,16 +52,43 @@ def test_held_records_leave_the_disks_but_not_the_store_and_are_restored(folder)
         site.wait("the released records expire", lambda: not site.read("held"))
 
 
+def test_a_take_over_keeps_the_lock_and_a_hold_that_no_backup_has(folder):
+    with Site(folder, "main") as site, Site(folder, "new") as new:
+        for topic in ("held", "locked", "ending"):
+            site.tiered(topic, 1, "message.timestamp.type=LogAppendTime")
+            site.write(topic, VALUES)
+        site.run("topic", "lock", "ending", "--for", "1d", "--execute")
+        site.run("topic", "lock", "ending", "--end", "--execute")
+        for _ in range(2):
+            site.tier("sync")
+        with without_newer_backups(site):
+            site.run("topic", "hold", "held", "case-1")
+            site.run("topic", "lock", "locked", "--for", "1d", "--execute")
+            wait_for_manifests(site, HOLDS, 1)
+            wait_for_manifests(site, LOCK, 2)
+        expect("not its lock" not in str(new.restore(site, "--take-over", "--force")), "a lock")
+        for topic in ("locked", "ending"):
+            new.run("config", "unset", "topic", topic, MINIMUM, status=1)
+        new.run("topic", "delete", "held", status=1)
+
+
 def test_another_cluster_removes_no_protected_topic_of_a_stopped_one(folder):
-    topics = {"held": f"{HOLDS}=case-1", "young": f"{MINIMUM}=30d", "old": f"{MINIMUM}=1d"}
+    topics = {"young": [f"{MINIMUM}=30d"], "old": [f"{MINIMUM}=1d"], "held": []}
     with Site(folder, "main") as site, Site(folder, "spare") as spare:
-        for topic, setting in topics.items():
-            site.tiered(topic, 1, setting)
+        for topic, settings in topics.items():
+            site.tiered(topic, 1, *settings)
             site.write(topic, VALUES)
         site.tier("sync")
-        site[1].stop()
+        with without_newer_backups(site):
+            site.run("topic", "hold", "held", "case-1")
+            wait_for_manifests(site, HOLDS, 1)
         let_two_days_pass(site)
-        done = spare.tier("remove", site.id, "--execute")
+        with contextlib.ExitStack() as unreadable:
+            for path in [site.store / site.id / "backups", *site.objects("manifest")]:
+                unreadable.enter_context(moved_away(path))
+            done = spare.tier("remove", site.id, "--execute", status=1)
+            expect(len(found(done, "note")) == 3 and not found(done, "remove"), done)
+        done = spare.tier("remove", site.id, "--execute", status=1)
         expect(found(done, "remove") == found(done, "remove", "topic old") != [], done)
         expect("has protected it" in found(done, "note", "topic held")[0], done)
         spare.restore(site, "--topic", "held", "--topic", "young")

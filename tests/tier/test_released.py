@@ -39,10 +39,10 @@ def expect_it_opens(folder, commit, *sync_options):
         expect_it_goes_on(site, *sync_options)
 
 
-def expect_it_is_restored(folder, commit):
+def expect_it_is_restored(folder, commit, *options):
     unpack(folder, commit)
     with Site(folder, "new", 1, SETTINGS) as site:
-        result = site.restore(Site(folder, "old"), "--take-over")
+        result = site.restore(Site(folder, "old"), "--take-over", *options)
         expect_it_goes_on(site)
     return result
 

@@ -47,7 +47,7 @@ def test_remove_keeps_what_an_heir_uses(folder):
         before = old.objects()
         expect(found(heir.tier("remove", old.id, "--execute", status=1), "store"), "it is young")
         let_two_days_pass(old)
-        plan = heir.tier("remove", old.id)
+        plan = heir.tier("remove", old.id, status=1)
         expect(found(plan, "remove") == found(plan, "remove", "copied") != [], plan)
         expect(heir.id in found(plan, "note", "topic t")[0], plan)
         typo = heir.tier("remove", old.id, "--topic", "copied", "--topic", "u", "--execute",
@@ -58,7 +58,7 @@ def test_remove_keeps_what_an_heir_uses(folder):
         # The heir's note protects the topic, too.
         for manifest in old.objects("manifest"):
             manifest.unlink()
-        heir.tier("remove", old.id, "--execute")
+        heir.tier("remove", old.id, "--execute", status=1)
         expect(len(old.objects("*.log")) == 1, old.objects())
         expect((heir.read("t"), heir.read("copied")) == (["a"], ["c"]), "the heir's records")
     stranger = old.store / "photos" / "2020" / "cat"
@@ -231,7 +231,7 @@ def test_a_partition_goes_on_without_its_manifest(folder):
         expect(new.read("t") == ["a", "b", "c"], "the disk's records are in the store again")
         expect(f"{site.id}.rescued" in str(found(new.tier("check"), "owed")), "the heir's debt")
         let_two_days_pass(site)
-        expect(found(new.tier("remove", site.id), "note", ".rescued"), "what a removal leaves")
+        expect(found(new.tier("remove", site.id, status=1), "note", ".rescued"), "what a removal leaves")
 
 
 @guards("restore")

@@ -66,8 +66,8 @@ def test_a_restore_ends_at_a_cut_and_sets_the_rest_aside(folder):
         seen = [visible(new, topic) for topic in ("debits", "credits", "orders")]
         expect(seen == [["first"], ["first", "plain before"], ["a", "b", "c"]], seen)
         offsets = [committed(new, group)["orders", 0] for group in ("bank", "job", "plain")]
-        expect(offsets == [1, 1, 3], offsets)
-        expect(found(result, "transaction", "group plain"), result)
+        expect(offsets == [1, 1, 0], offsets)
+        expect(found(result, "changed", "group plain"), result)
         command = found(result, "transaction", "topic credits")[0].split("`")[1].split()
         new.run(*command[1:])
         aside = new.run("consume", command[-1], "--from", "beginning", "--exit",

@@ -1,4 +1,4 @@
-"""A restore names each group whose offset lies below the restored start, and Kafka Streams has
+"""A restore refuses each group whose offset lies below the restored start, and Kafka Streams has
 none if it follows the manual."""
 
 import collections
@@ -12,6 +12,7 @@ from tests.cluster.test_transactions import JAVA, Application, read
 from tests.lib.harness import MOLDAU, expect, guards
 from tests.manual.pages import section
 from tests.tier.sites import Site, found
+from tests.tier.test_restore import committed
 
 BETWEEN = "job-by-key-repartition"
 
@@ -63,7 +64,10 @@ def test_a_restore_names_the_groups_that_skip_records(folder):
         begin_a_job(old)
         expect(not found(spare.restore(old), "missing"), "nothing was purged yet")
         purge_and_die(old)
-        expect_named(new.restore(old))
+        expect_named(new.restore(old, status=1))
+        expect("orders" not in new.topics(), "the refusal has restored a topic")
+        expect_named(new.restore(old, "--accept-loss"))
+        expect(committed(new, "late") == {("orders", 0): 4}, "the group is not at the start")
     remedy = subprocess.run([MOLDAU, "help", "restore#a-group-skips-records"], text=True,
                             capture_output=True, check=True).stdout
     expect("application-reset" in remedy, remedy)
@@ -82,7 +86,6 @@ def test_a_restore_names_no_group_for_a_topic_of_one_with_a_longer_name(folder):
         old.tier("sync")
         result = new.restore(old)
         expect(not found(result, "missing"), result)
-        expect(found(result, "note", "topic x-y-repartition"), result)
 
 
 @guards("restore")
@@ -97,7 +100,7 @@ def test_a_restore_names_the_group_whose_records_have_expired_since_the_loss(fol
         old.lose()
     with Site(folder, "new") as new:
         new.wait("the records are too old", lambda: time.time() > expired)
-        result = new.restore(old)
+        result = new.restore(old, status=1)
         named = [each for each in result["findings"] if each["kind"] == "missing"]
         expect([each["subject"] for each in named] == ["group brief"], result)
         expect("brief-0 offsets 2 to 5" in named[0]["text"], named)

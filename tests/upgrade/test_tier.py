@@ -77,3 +77,17 @@ def test_older_disks_that_have_taken_over_with_the_release_go_on(folder):
         new.restore(site, "--life", 2)
         expect(new.read("orders") == [*HISTORY, "newer", "last"], new.read("orders"))
         expect(new.read("plans") == ["free", "gold", "free"], new.read("plans"))
+
+
+@guards("upgrade", "tier")
+def test_a_store_that_the_release_has_put_beside_the_data_opens(folder):
+    with Site(folder, "site", start=False) as site:
+        del site[1].settings["moldau.tier.url"]
+        start_released(site)
+        fill(site, "orders")
+        expect(list(site[1].data.parent.glob("*-tier/*/marker")), "the store lies elsewhere")
+        site.binary = MOLDAU
+        restart_as(site, site[1], MOLDAU)
+        site.write("orders", ["new"])
+        site.tier("sync")
+        expect(site.read("orders") == [*HISTORY, "new"], "the records")

@@ -151,6 +151,7 @@ TEST_F(StoredLinks, OnlyWhatTheClusterHasFilledIsSetAside) {
   EXPECT_EQ(origin("t-1.diverged-1.diverged-12", mirror_), "t-1");
   EXPECT_EQ(origin("t.conflicts", settings_of(TopicState{.conflicts_of = "t"})), "t");
   EXPECT_EQ(origin("t.rescued-0-17", fork), "t");
+  EXPECT_EQ(origin("t.behind-cut-17", fork), "t");
   EXPECT_EQ(origin("__rehearsal.t.conflicts", fork), "t");
   EXPECT_EQ(origin("git.conflicts", mirror_), "");
   EXPECT_EQ(origin("roads.diverged", mirror_), "");
