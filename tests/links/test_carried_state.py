@@ -67,7 +67,8 @@ def test_waiting_jobs_outlast_a_switchover_a_failover_and_the_way_back(folder):
         us.refuses("share.delivery.count.limit", "link", "switchover", "eu", "--dry-run")
         wait_for_setting(us, "group", "workers", "errors.deadletterqueue.topic.name", "dlq.jobs")
         eu.run("config", "set", "group", "workers", "share.delivery.count.limit=6")
-        told = us.query("link", "switchover", "eu")
+        us.refuses("dead-letter topic dlq.jobs", "link", "switchover", "eu")
+        told = us.query("link", "switchover", "eu", "--accept-loss")
         expect(told["offsets_carried"] and "dlq.jobs" in reasons(told["state_left_out"]), told)
         wait_for_setting(us, "group", "later", "share.auto.offset.reset", "earliest")
         expect(work(us, "--exit") == [*"456789", "added"], "the waiting jobs come, and no others")
@@ -90,7 +91,8 @@ def test_waiting_jobs_outlast_a_switchover_a_failover_and_the_way_back(folder):
         eu.write("jobs", ["new"], "--partition", 0)
         us.link_from(eu, "jobs", "--groups", "")
         us.wait_for_no_lag("eu", "jobs")
-        told = us.query("link", "switchover", "eu")
+        us.refuses("group workers reads it", "link", "switchover", "eu")
+        told = us.query("link", "switchover", "eu", "--accept-loss")
         expect("group workers reads it" in reasons(told["state_left_out"]), told)
         expect(work(us, "--exit") == ["new"], "the group has moved back")
 
@@ -102,7 +104,7 @@ def test_a_change_of_direction_shortens_nothing_and_leaves_each_cluster_its_own(
         eu.create_topic("orders", 1, "-c", "retention.ms=-1")
         us.link_from(eu, "orders", "--own-settings", "retention.ms")
         us.wait_for_no_lag("eu", "orders")
-        told = us.query("link", "switchover", "eu")
+        told = us.query("link", "switchover", "eu", "--accept-loss")
         us.run("config", "set", "topic", "orders", "retention.bytes=1000", "segment.ms=77777")
         eu.link_from(us, "orders")
         wait_for_setting(eu, "topic", "orders", "segment.ms", "77777")
@@ -120,7 +122,7 @@ def test_a_change_of_direction_shortens_nothing_and_leaves_each_cluster_its_own(
 
 
 @guards("links")
-def test_a_switchover_names_hidden_groups_and_schema_checks(folder):
+def test_a_switchover_is_refused_for_hidden_groups_and_schema_checks(folder):
     secured = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
                "super.users": "User:ANONYMOUS", "sasl.enabled.mechanisms": "SCRAM-SHA-512"}
     with Region(folder, "eu", 1, secured, start=False) as eu, Region(folder, "us") as us:
@@ -141,13 +143,14 @@ def test_a_switchover_names_hidden_groups_and_schema_checks(folder):
         us.link_from(eu, "orders|bills", "--source-sasl-user", "link",
                      "--source-sasl-password-file", folder / "password", address=address)
         us.wait_for_no_lag("eu", "orders", "bills")
-        look = us.query("link", "switchover", "eu", "--dry-run")
+        us.refuses("may not see read it", "link", "switchover", "eu", "--topic", "orders")
+        look = us.query("link", "switchover", "eu", "--dry-run", "--accept-loss")
         expect(named(look["groups_left_out"]) == ["orders"], look)
         expect("audit" not in json.dumps(look) and "50001" not in json.dumps(look), look)
         for word in "moldau.schema.value=id", "_schemas", "billing does not get its settings":
             expect(word in reasons(look["state_left_out"]), look)
         for topic, carried in ("orders", False), ("bills", True):
-            told = us.query("link", "switchover", "eu", "--topic", topic)
+            told = us.query("link", "switchover", "eu", "--topic", topic, "--accept-loss")
             expect(told["offsets_carried"] == carried, told)
 
 
@@ -188,7 +191,7 @@ def test_a_change_of_direction_compacts_no_archive(folder):
         us.link_from(eu, "prices")
         us.wait_for_no_lag("eu", "prices")
         us.run("link", "delete", "eu")
-        us.run("link", "failover", "eu")
+        us.run("link", "failover", "eu", "--take-over")
         eu.write("prices", ["b:tail"], "-K", ":")
         us.run("config", "set", "topic", "prices", "cleanup.policy=compact",
                "max.compaction.lag.ms=1h")

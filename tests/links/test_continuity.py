@@ -221,7 +221,7 @@ def test_records_that_a_restore_brings_back_below_a_mirror_count_as_skipped(fold
                            "rejoined": [(0, "gap", 0, 4)], "trimmed": []}, skipped)
         said = us.run("link", "verify", "eu", status=1).stdout
         expect("bets: partition 0, offset 2 at the source. The copy lacks 3 records" in said, said)
-        told = us.query("link", "switchover", "eu")
+        told = us.query("link", "switchover", "eu", "--accept-loss")
         doubted = sorted(each["topic"] for each in told["doubts"])
         expect(not told["nothing_lost"] and doubted == sorted(topics), told)
 

@@ -5,7 +5,7 @@ from tests.lib.regions import Region
 
 
 @guards("different-damage")
-def test_a_switchover_names_the_damaged_mirrors(folder):
+def test_a_switchover_is_refused_for_damaged_mirrors(folder):
     settings = {"min.insync.replicas": 1, "default.replication.factor": 2}
     with (Region(folder, "eu") as eu, Region(folder, "us", 2, settings) as us,
           Region(folder, "ap") as ap):
@@ -35,7 +35,8 @@ def test_a_switchover_names_the_damaged_mirrors(folder):
             region.wait_for_no_lag("eu", topic)
             # The second command has only what the first one has stored.
             for options in ["--dry-run"], [], []:
-                said = region.query("link", "switchover", "eu", *options)
+                region.refuses("records to damage", "link", "switchover", "eu", *options)
+                said = region.query("link", "switchover", "eu", "--accept-loss", *options)
                 doubted = [each["topic"] for each in said["doubts"]]
                 expect(doubted == [topic] and not said.get("nothing_lost"), said)
 
@@ -57,11 +58,11 @@ def test_damage_that_nobody_has_read_is_found_and_the_good_copy_stays(folder):
             with (us[1].data / f"{topic}-0/{0:020}.log").open("r+b") as segment:
                 segment.seek(segment.read().index(b"second"))
                 segment.write(b"damage")
-        said = us.query("link", "switchover", "eu", "--topic", "orders")
+        said = us.query("link", "switchover", "eu", "--topic", "orders", "--accept-loss")
         # A loaded machine may not have had the time to read.
         expect(not said["nothing_lost"] or said.get("topics_unread") == ["orders"], said)
         us.run("link", "delete", "eu")
-        us.run("link", "failover", "eu")
+        us.run("link", "failover", "eu", "--take-over")
         eu.write("table", ["d:tail"], "-K", ":")
         eu.link_from(us, "orders|table")
         eu.wait_for_no_lag("us", "orders", "table")

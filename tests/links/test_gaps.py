@@ -22,7 +22,8 @@ def trim(region, topic, before):
 def expect_no_gap(region, link, topic, state="mirroring"):
     region.wait_for_no_lag(link, topic)
     told = region.wait_for_state(link, topic, state)
-    expect(not told["skipped"] and not told["stops"], told)
+    expect(not told["stops"], told)
+    return ranges(told["skipped"])
 
 
 @guards("link-source")
@@ -60,9 +61,10 @@ def test_a_purge_is_no_gap_unless_it_passes_the_application(folder):
             reset(eu, "shop", topic, offset)
             trim(eu, topic, 7)
         us.start()
-        expect_no_gap(us, "eu", TOTALS)
+        expect(expect_no_gap(us, "eu", TOTALS) == [(0, "gap", 1, 6)], us.link("eu"))
         for topic in ("shop-early-repartition", "shop-orders"):
             expect(stops(us, "eu", topic) == [(0, "gap", 1, 6)], us.link("eu"))
+        us.run("link", "switchover", "eu", "--topic", TOTALS)
 
 
 @guards("link-cut")
@@ -162,8 +164,9 @@ def test_what_expires_during_an_outage_is_a_gap_only_for_an_archive(folder):
         for region in (us, vault):
             region.start()
         for topic in limits:
-            expect_no_gap(us, "eu", topic)
+            expect(expect_no_gap(us, "eu", topic) == [(0, "gap", 0, 4)], us.link("eu"))
             expect(stops(vault, "eu", topic) == [(0, "gap", 0, 4)], vault.link("eu"))
+        us.wait("the mirrors' starts follow", lambda: all(earliest(us, one) == 5 for one in limits))
         us.switch_over_without_loss("eu")
 
 

@@ -95,7 +95,7 @@ def test_the_failover_of_a_deleted_link_replaces_the_writer_only_on_request(fold
 
 
 @guards("one-writer")
-def test_a_new_link_follows_only_the_copies_that_its_command_names(folder):
+def test_a_new_link_follows_only_the_copies_that_have_taken_over(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         for topic in ("moved", "tested"):
             eu.create_topic(topic, 1)
@@ -103,10 +103,9 @@ def test_a_new_link_follows_only_the_copies_that_its_command_names(folder):
         us.wait_for_no_lag("eu", "moved", "tested")
         us.run("link", "delete", "eu")
         us.run("link", "failover", "eu")
-        said = eu.run("link", "create", "us", "--source", us.bootstrap, "--topics", "moved").stderr
-        expect("promoted copy of topic moved" in said and "tested" not in said, said)
+        us.run("link", "failover", "eu", "--topic", "moved", "--take-over")
+        eu.link_from(us, ".*")
         eu.wait_for_no_lag("us", "moved")
-        eu.run("link", "alter", "us", "--topics", ".*")
         eu.wait_for_state("us", "tested", "refused", "two writers")
         eu.write("tested", "a")
 
@@ -135,7 +134,7 @@ def test_a_way_back_names_the_mirror_of_a_deleted_topic(folder):
 
 
 @guards("links")
-def test_a_switchover_names_old_records_that_the_mirror_lacks_unless_they_have_expired(folder):
+def test_a_switchover_is_refused_for_old_records_that_the_mirror_lacks_unless_they_are_expired(folder):
     # The source does not get round to deleting anything.
     lazy = {"log.retention.check.interval.ms": 3_600_000, "log.initial.task.delay.ms": 3_600_000}
     prompt = {"log.retention.check.interval.ms": 100, "log.initial.task.delay.ms": 0}
@@ -157,7 +156,8 @@ def test_a_switchover_names_old_records_that_the_mirror_lacks_unless_they_have_e
         us.wait("the mirrors are empty", lambda: not any(map(us.values, topics)))
         said = us.run("link", "verify", "eu", "--topic", "kept").stdout
         expect("lacks the source's oldest records" in said, said)
-        told = us.query("link", "switchover", "eu")
+        us.refuses("The source has offsets 0 to 1 of partition 0", "link", "switchover", "eu")
+        told = us.query("link", "switchover", "eu", "--accept-loss")
         expect(not told["nothing_lost"], told)
         expect([each["topic"] for each in told["doubts"]] == ["kept"], told)
 

@@ -67,7 +67,7 @@ def named(remarks):
 
 
 @guards("links")
-def test_a_switchover_looks_first_and_names_what_it_leaves_out(folder):
+def test_a_switchover_looks_first_and_is_refused_for_what_it_would_leave_out(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         fill(eu, "orders", "gone", "taken")
         us.create_topic("taken", 1)
@@ -91,10 +91,30 @@ def test_a_switchover_looks_first_and_names_what_it_leaves_out(folder):
             region.run("topic", "delete", "gone")
         us.link_from(eu, ".*")
         us.wait_for_no_lag("eu", "orders")
-        done = us.run("link", "switchover", "eu")
+        for options in (["--dry-run"], ["--json"], []):
+            for saying in ("Topic taken is left out. It is refused", "--accept-loss"):
+                us.refuses(saying, "link", "switchover", "eu", *options)
+        us.run("link", "switchover", "eu", "--dry-run", "--accept-loss")
+        expect("fenced topic" not in eu[1].log.read_text(), "the source was fenced")
+        done = us.run("link", "switchover", "eu", "--accept-loss")
         expect("Nothing was lost" not in done.stdout, done.stdout)
-        expect("topic taken is left out. It is refused" in done.stderr, done.stderr)
+        expect("Topic taken is left out. It is refused" in done.stderr, done.stderr)
         eu.wait("the log tells of fences", lambda: "fenced topic orders" in eu[1].log.read_text())
+
+
+@guards("links")
+def test_a_failover_without_a_refused_topic_promotes_the_others_and_fails(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        fill(eu, "orders", "taken")
+        us.create_topic("taken", 1)
+        us.link_from(eu, ".*")
+        us.wait_for_no_lag("eu", "orders")
+        us.wait_for_state("eu", "taken", "refused")
+        eu[1].kill()
+        us.refuses("Topic taken is left out", "link", "failover", "eu")
+        us.write("orders", ["new"])
+        told = us.query("link", "failover", "eu", "--accept-loss")
+        expect(len(told["losses"]) == 1, told)
 
 
 @guards("links")
@@ -145,7 +165,9 @@ def test_a_reset_outlives_restarts_and_the_way_home_and_a_reader_here_is_named(f
         eu.run("link", "delete", "us")
         eu.link_from(us, "orders")
         eu.wait_for_no_lag("us", "orders")
-        told = eu.query("link", "switchover", "us")
+        eu.refuses("Group near keeps its own offsets", "link", "switchover", "us")
+        eu.wait_for_state("us", "orders", "mirroring")
+        told = eu.query("link", "switchover", "us", "--accept-loss")
         expect(eu.committed("settle") == {("orders", 0): 2}, eu.committed("settle"))
         expect(eu.committed("near")["orders", 0] >= 10, eu.committed("near"))
         expect([each["group"] for each in told["groups_left_out"]] == ["near"], told)
@@ -162,7 +184,8 @@ def test_a_switchover_names_a_copied_offset_that_the_source_no_longer_tells(fold
         reset(us, "near", "orders", 3)
         eu.run("group", "delete", "deleted")
         told = us.query("link", "switchover", "eu")
-        expect([each["group"] for each in told["groups_left_out"]] == ["deleted"], told)
+        (note,) = told["notes"]
+        expect(note["reason"].endswith("stay here: deleted.") and not told["losses"], told)
 
 
 @guards("links")
@@ -206,17 +229,19 @@ def test_a_failover_tells_the_age_of_offsets_and_no_switchover_claims_its_topics
         expect("exactly-once" in said and "does not know which other topics" in said, said)
         expect(" ago" not in said, said)
         eu.start()
-        told = us.query("link", "switchover", "eu")
+        us.refuses("A failover has promoted it", "link", "switchover", "eu")
+        told = us.query("link", "switchover", "eu", "--accept-loss")
         expect(not told["nothing_lost"] and named(told["doubts"]) == ["early", "late"], told)
 
 
 @guards("links")
-def test_a_switchover_names_a_skipped_range(folder):
+def test_a_skipped_range_bars_a_switchover_until_every_group_has_passed_it(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         fill(eu, "orders")
         us.link_from(eu, "orders")
         us.wait_for_no_lag("eu", "orders")
         us[1].stop()
+        reset(eu, "slow", "orders", 4)
         eu.write("orders", range(5))
         eu.run("topic", "trim", "orders", "--before", 13, "--execute")
         us.start()
@@ -224,9 +249,12 @@ def test_a_switchover_names_a_skipped_range(folder):
         us.refuses("It is stopped", "link", "switchover", "eu")
         us.run("link", "resume", "eu", "--skip-lost")
         us.wait_for_no_lag("eu", "orders")
-        done = us.run("link", "switchover", "eu")
-        expect("Nothing was lost" not in done.stdout, done.stdout)
-        expect("skipped offsets 10 to 12 of partition 0" in done.stderr, done.stderr)
+        us.refuses("offsets 10 to 12 of partition 0, and the group slow", "link", "switchover",
+                   "eu")
+        eu.run("group", "delete", "slow")
+        us.refuses("no group shows", "link", "switchover", "eu")
+        reset(eu, "billing", "orders", 13)
+        us.run("link", "switchover", "eu")
 
 
 @guards("links")
@@ -251,4 +279,5 @@ def test_apache_kafka_holds_no_switchover_for_other_offsets_and_late_records_are
         new.write("orders", range(3), "-b", address)
         told = new.wait_for_state("kafka", "orders", "promoted", "3 records that are not here")
         expect(told["lag_records"] == 3, told)
+        new.refuses("3 records that are not here", "link", "switchover", "kafka")
         new.wait("check tells", lambda: "3 records" in new.run("check", status=None).stdout)

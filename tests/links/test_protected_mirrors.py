@@ -85,7 +85,7 @@ def test_a_mirror_is_released_after_its_source_and_says_what_it_lacks(folder):
         us.run("link", "alter", "eu", "--own-settings", HOLDS)
         configure(eu, "bets", f"{HOLDS}=case-2", "retention.ms=1h")
         us.wait("the mirror's copy expires", lambda: not us.values("bets"))
-        said = us.run("link", "switchover", "eu", "--topic", "bets")
+        said = us.run("link", "switchover", "eu", "--topic", "bets", "--accept-loss")
         expect("may lack records" in said.stderr and "Nothing was lost" not in said.stdout, said)
 
 

@@ -113,3 +113,26 @@ def test_no_promotion_leaves_a_revocation_behind_in_silence(folder):
         said = standby.run("link", "switchover", "main", "--topic", "orders").stderr
         expect("1 of the users here differ" in said and "the user " in said, said)
         expect(not standby.admits("eve", "first"), "eve has outlived the switchover")
+
+
+@guards("access")
+def test_what_was_revoked_between_two_links_bars_a_switchover(folder):
+    with Guarded(folder, "main") as main, Guarded(folder, "standby") as standby:
+        main.create_topic("orders", 1)
+        standby.run("acl", "allow", "local", "read", "topic:orders")
+        for name in ("early", "late"):
+            main.run("acl", "allow", name, "read", "topic:orders")
+        standby.link_from(main, "orders", "--copy", "acls")
+        standby.told("main", "acls", "copied", "2")
+        standby.run("link", "delete", "main")
+        main.run("acl", "remove", "early", "read", "topic:orders")
+        standby.link_from(main, "orders", "--copy", "acls")
+        standby.told("main", "acls", "copied", "1")
+        main.run("acl", "remove", "late", "read", "topic:orders")
+        standby.wait("the later revocation is copied", lambda: not standby.has("acl", "late"))
+        standby.wait_for_no_lag("main", "orders")
+        standby.refuses("early", "link", "switchover", "main")
+        main.write("orders", ["taken"])
+        standby.run("acl", "remove", "early", "read", "topic:orders")
+        standby.run("link", "switchover", "main")
+        expect(standby.has("acl", "local"), "the standby's own ACL is gone")

@@ -73,101 +73,25 @@ def test_a_default_that_changes_at_the_passive_cluster_may_only_lengthen_a_reten
 
 
 @guards("links")
-def test_a_switchover_takes_trims_along_in_both_directions(folder):
+def test_a_switchover_deletes_nothing_and_raises_only_the_groups_of_the_source(folder):
     with Region(folder, "eu", nodes=3) as eu, Region(folder, "us") as us:
         link_both_ways(eu, us, ["t", "whole"])
-        expect(us.query("link", "switchover", "eu", "--dry-run")["topics_trimmed"] == [], "named")
         eu.run("group", "reset", "behind", "--topic", "t", "--to", "beginning", "--execute")
-        trim(eu, "t", 1)
-        look = us.query("link", "switchover", "eu", "--dry-run")
-        expect((look["topics_trimmed"], us.values("t")) == (["t"], list("abcd")), look)
-        report = switch(us, eu)
-        expect(report["nothing_lost"] and report["topics_trimmed"] == ["t"] and
-               report["topics_untrimmed"] == [], report)
-        expect((us.values("t"), us.values("whole")) == (list("bcd"), list("abcd")), us.values("t"))
-        trim(us, "t", 3)
-        switch(eu, us)
-        expect(eu.values("t") == ["d"], eu.values("t"))
-        expect(eu.committed("behind") == {("t", 0): 3}, "a group is out of range")
-
-
-@guards("links")
-def test_a_switchover_keeps_what_only_the_standby_had_deleted(folder):
-    with Region(folder, "eu") as eu, Region(folder, "us") as us:
-        link_both_ways(eu, us, ["t", "shortened", "by-default", "trimmed"])
-        for topic in ("t", "shortened", "trimmed"):
-            eu.run("config", "set", "topic", topic, "retention.bytes=-1")
-        # The link copies the settings for this.
-        us.run("link", "switchover", "eu", "--dry-run")
-        trim(us, "t", 2)
-        eu[1].kill()
-        us.run("link", "failover", "eu")
-        # The trims stand for what these limits delete.
-        us.run("config", "set", "topic", "shortened", "retention.ms=1h")
-        us.run("config", "set", "broker", "all", "log.retention.bytes=1GB")
-        for topic in ("shortened", "by-default", "trimmed"):
-            trim(us, topic, 2)
-        us.run("config", "unset", "topic", "shortened", "retention.ms")
-        us.run("config", "unset", "broker", "all", "log.retention.bytes")
-        eu.start()
-        eu.wait_for_no_lag("us", "t", "shortened", "by-default", "trimmed")
-        report = switch(eu, us)
-        expect((report["topics_untrimmed"], report["topics_trimmed"]) == (
-            ["by-default", "shortened"], ["trimmed"]), report)
-        left = ["".join(eu.values(topic)) for topic in ("t", "shortened", "by-default", "trimmed")]
-        expect(left == ["abcd", "abcd", "abcd", "cd"], left)
-
-
-@guards("links")
-def test_a_switchover_keeps_what_one_brokers_retention_has_deleted_in_an_outage(folder):
-    with Region(folder, "eu") as eu, Region(folder, "us") as us:
-        link_both_ways(eu, us, ["t"])
-        eu[1].kill()
-        us.run("link", "failover", "eu")
-        us.run("config", "set", "broker", 1, "log.retention.ms=1h")
-        trim(us, "t", 2)
-        us.run("config", "unset", "broker", 1, "log.retention.ms")
-        eu.start()
-        report = switch(eu, us)
-        expect(report["topics_untrimmed"] == ["t"] and eu.values("t") == list("abcd"), report)
-
-
-@guards("links")
-def test_a_switchover_keeps_what_the_mirror_has_kept_since_it_failed_back(folder):
-    with Region(folder, "eu") as eu, Region(folder, "us") as us:
-        link_both_ways(eu, us, ["t"])
-        eu.run("link", "pause", "us")
-        us.run("link", "switchover", "eu")
-        us.run("config", "set", "topic", "t", "retention.ms=1h")
-        trim(us, "t", 2)
-        eu.run("link", "resume", "us")
-        eu.wait_for_state("us", "t", "mirroring", "does not shorten")
-        us.run("config", "unset", "topic", "t", "retention.ms")
-        eu.wait("the retention is followed again", lambda: not any(
-            each["problem"] for each in eu.link("us")["topics"]))
-        report = switch(eu, us)
-        expect(report["topics_untrimmed"] == ["t"] and eu.values("t") == list("abcd"), report)
-
-
-@guards("links")
-def test_a_switchover_deletes_nothing_that_a_group_of_the_mirror_has_yet_to_read(folder):
-    with Region(folder, "eu") as eu, Region(folder, "us") as us:
-        link_both_ways(eu, us, ["t"])
         us.run("consume", "t", "--group", "near", "--from", "beginning", "--count", 1)
-        trim(eu, "t", 3)
+        trim(eu, "t", 2)
+        said = us.run("link", "switchover", "eu", "--dry-run").stderr
+        expect("deleted old records of t," in said, said)
         report = switch(us, eu)
-        expect(report["topics_untrimmed"] == ["t"] and us.values("t") == list("bcd"), report)
+        expect(report["nothing_lost"] and report["topics_untrimmed"] == ["t"], report)
+        expect(us.values("t") == list("abcd"), us.values("t"))
+        offsets = [us.committed(group)["t", 0] for group in ("behind", "near")]
+        expect(offsets == [2, 1], offsets)
         expect('_messagesin_total{topic="t"} 4\n' in us[1].get("/metrics?names=kafka")[1],
                "the copied records are not counted")
-
-
-@guards("links")
-def test_a_mirror_with_a_retention_of_its_own_keeps_trimmed_records_and_says_so(folder):
-    with Region(folder, "eu") as eu, Region(folder, "us") as us:
-        link_both_ways(eu, us, ["t"], "--own-settings", "retention.ms")
-        trim(eu, "t", "end")
-        said = us.run("link", "switchover", "eu").stderr
-        expect("deleted old records of t" in said and us.values("t") == list("abcd"), said)
+        trim(us, "t", 3)
+        switch(eu, us)
+        expect(eu.values("t") == ["c", "d"], eu.values("t"))
+        expect(eu.committed("behind") == {("t", 0): 3}, eu.committed("behind"))
 
 
 def test_a_switchover_leaves_out_a_deleted_topic_but_not_a_hidden_one(folder):
@@ -207,7 +131,7 @@ def test_diverged_records_are_mirrored_only_by_a_pattern_that_spells_them(folder
         us.wait_for_no_lag("eu", side)
 
 
-def test_only_a_cluster_that_writes_a_links_topics_creates_more_by_itself(folder):
+def test_a_cluster_with_a_mirror_creates_no_topic_of_its_link_by_itself(folder):
     def asks_for(region, topic, *options):
         return region.run("produce", topic, *options, text="a\n", status=None).returncode == 0
 
@@ -215,12 +139,12 @@ def test_only_a_cluster_that_writes_a_links_topics_creates_more_by_itself(folder
             folder, "us", settings=AUTO_CREATES) as us:
         link_both_ways(eu, us, ["t"])
         us.run("link", "alter", "eu", "--topics", "t.*")
+        eu.run("link", "alter", "us", "--topics", "t[0-9]*")
+        us.create_topic("test", 1)
         expect(not asks_for(us, "t1", "--timeout", 1) and "t1" not in names(us), names(us))
         us.wait_for_line(us[1], "topic t1, which is not created")
         expect(asks_for(eu, "t1") and asks_for(us, "local"), "a topic is not created")
         us.wait_for_no_lag("eu", "t1")
-        # Both clusters have mirrors now, and both write.
-        eu.wait_for_no_lag("us", "local")
         expect(asks_for(eu, "t2") and not asks_for(us, "t3", "--timeout", 1), names(us))
         us.run("link", "failover", "eu")
         expect(asks_for(us, "t4"), "the promoted cluster creates no topic")

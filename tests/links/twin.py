@@ -29,10 +29,6 @@ class Site(Guarded):
                                         **(settings or {})})
         # The topics that were deleted only in the other cluster.
         self.leftovers = set()
-        # By partition, the twin's start after a trim that a promotion has not repeated here.
-        self.missed_starts = {}
-        # The topics that have kept a longer retention than their source's.
-        self.kept_longer = set()
 
     def topics(self):
         return {each["topic"] for each in self.query("topic", "list")
@@ -190,20 +186,13 @@ class Twins(contextlib.ExitStack):
         for words in re.findall(r"To follow it, run here: moldau (config set topic \S+ \S+)",
                                 told.stdout + told.stderr):
             self.run(self.passive, *words.split())
-            self.passive.kept_longer.add(words.split()[3])
 
     def promote(self, kind):
         done = self.run(self.passive, "link", kind, self.writer.name, "--json", status=None)
         expect(done.returncode == 0, f"the {kind} is refused: {done.stdout}{done.stderr}")
         self.writer, self.passive = self.passive, self.writer
         told = json.loads(done.stdout)
-        for topic in self.twin.topics() & set(told.get("topics_untrimmed", ())):
-            policy, _ = self.twin.settings_of("topic", topic)["cleanup.policy"]
-            if policy == "compact" or topic in self.writer.kept_longer:
-                self.writer.missed_starts |= {
-                    key: start for key, (start, _) in self.twin.ranges([topic]).items()}
         if kind == "failover":
-            self.writer.missed_starts = self.starts()
             # A broker that has restarted since the loss does not know of the deletion.
             named = ({each["topic"] for each in told["doubts"]} if told["knows_source_topics"]
                      else {each["name"] for each in told["topics"]})
@@ -260,11 +249,8 @@ class Twins(contextlib.ExitStack):
         return {("setting of", topic, key): value for key, value in found.items()}
 
     def state(self, site, topics):
-        starts = self.starts()
-        found = site.contents(topics, starts)
-        for key, (start, _) in site.ranges(topics).items():
-            missed = site.missed_starts.get(key, 0)
-            found["start of", *key] = max(start, missed) if missed == starts.get(key) else start
+        # No promotion repeats a trim, so only the records that the twin still has count.
+        found = site.contents(topics, self.starts())
         for topic in topics:
             found |= self.comparable_settings(site, topic)
         return found | {("topic", name): True for name in site.topics() - site.leftovers

@@ -123,6 +123,9 @@ class Operator(contextlib.ExitStack):
             # Both links get the time to see what has come of that.
             twins.pass_mark()
             twins.pass_mark()
+        # A cluster with the mirror of a deleted topic creates none of the link's names by itself.
+        if twins.writer.leftovers:
+            self.command("topic", "create", topic, "--partitions", 1)
         self.partitions[topic] = 1
         self.may_inherit([topic])
         self.produce(topic)

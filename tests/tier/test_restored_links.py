@@ -101,5 +101,7 @@ def test_a_restored_region_takes_over_what_was_revoked_at_its_standby(folder):
                 says(new, "standby", "the user early is not at the source")
                 new.wait("it has failed back", lambda: ["mirroring"] == [
                     each["state"] for each in new.query("link", "describe", "standby")["topics"]])
-                said = new.run("link", "switchover", "standby").stderr
+                said = new.run("link", "switchover", "standby", status=1).stderr
+                expect("the user early" in said, said)
+                said = new.run("link", "switchover", "standby", "--accept-loss").stderr
                 expect("1 of the users" in said, said)

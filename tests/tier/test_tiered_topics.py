@@ -344,7 +344,7 @@ def test_a_failback_cuts_a_tail_that_is_only_in_the_store(folder):
         eu.write("t", lost)
         eu.wait("the tail is only in the store",
                 lambda: all(first_local(node, "t") == 40 for node in eu))
-        us.run("link", "failover", "eu")
+        us.run("link", "failover", "eu", "--take-over")
         us.write("t", later)
         eu.run("link", "create", "us", "--source", us.bootstrap, "--topics", "t")
         eu.wait("it mirrors", lambda: offset(eu, "t", LATEST) == offset(us, "t", LATEST)
