@@ -1,4 +1,4 @@
-// The scenario "merge": three regions write the same two topics.
+// The scenario "merge": three regions write the same two topics, and one is lost and rebuilt.
 #include <algorithm>
 
 #include <fmt/core.h>
@@ -40,35 +40,79 @@ class MergeWorld {
   WorldReport run() {
     static_cast<void>(world_.heal() && begin() && world_.disturb(5) && cut_off_one() &&
                       world_.disturb(2) && world_.stop_writers() && converge() && has_each_once() &&
-                      last_writes_win() && deletes_while_cut_off() && lets_tombstones_go());
+                      loses_a_region() && last_writes_win() && deletes_while_cut_off() &&
+                      lets_tombstones_go());
     return world_.report();
   }
 
  private:
-  bool begin() {
-    std::vector<std::pair<std::size_t, std::size_t>> mesh;
-    for (std::size_t region = 0; region < kRegions; ++region) {
-      if (!world_.create_topic(region, "chat", kMergedPartitions, {}) ||
-          !world_.create_topic(region, "table", kMergedPartitions,
+  bool create_topics(std::size_t region) {
+    return world_.create_topic(region, "chat", kMergedPartitions, {}) &&
+           world_.create_topic(region, "table", kMergedPartitions,
                                {{"cleanup.policy", "compact"},
                                 {"internal.segment.bytes", "1000"},
                                 {"min.cleanable.dirty.ratio", "0.01"},
-                                {"delete.retention.ms", "100"}})) {
-        return false;
-      }
+                                {"delete.retention.ms", "100"}});
+  }
+
+  bool link_soon(std::size_t into, std::size_t from) {
+    return world_.run_for(up_to(world_.rng(), std::chrono::milliseconds(500))) &&
+           world_.link(into, from, "merge", {{"conflicts", "true"}});
+  }
+
+  // Earlier writes would have no versions, and the links would refuse the table.
+  bool write_table_once_merging(std::size_t region, std::size_t from) {
+    const auto missing = [&] {
+      const auto told = world_.status(region, from, "table");
+      return told.state == wire::link_word::kMerging ? "" : told.state + ". " + told.problem;
+    };
+    if (!world_.await(missing, "an empty table does not join")) return false;
+    world_.start_writer(region, "table", kMergedKeys);
+    return true;
+  }
+
+  bool begin() {
+    const std::size_t founder = world_.rng().below(kRegions);
+    lost_ = world_.rng().below(kRegions);
+    blank_ = world_.back_up(lost_);
+    std::vector<std::pair<std::size_t, std::size_t>> mesh;
+    for (std::size_t region = 0; region < kRegions; ++region) {
+      if (!create_topics(region)) return false;
       // They write before there is any link, too.
       world_.start_writer(region, "chat");
-      world_.start_writer(region, "table", kMergedKeys);
+      if (region == founder) world_.start_writer(region, "table", kMergedKeys);
       for (std::size_t from = 0; from < kRegions; ++from) {
         if (from == region) continue;
         const auto place = static_cast<std::ptrdiff_t>(world_.rng().below(mesh.size() + 1));
         mesh.emplace(mesh.begin() + place, region, from);
       }
     }
-    return std::ranges::all_of(mesh, [this](const auto& pair) {
-      return world_.run_for(up_to(world_.rng(), std::chrono::milliseconds(500))) &&
-             world_.link(pair.first, pair.second, "merge", {{"conflicts", "true"}});
-    });
+    return std::ranges::all_of(
+               mesh, [this](const auto& pair) { return link_soon(pair.first, pair.second); }) &&
+           write_table_once_merging((founder + 1) % kRegions, founder) &&
+           write_table_once_merging((founder + 2) % kRegions, founder);
+  }
+
+  // Its last records have reached only one of the others. It comes back without topics and links.
+  bool loses_a_region() {
+    const std::size_t step = 1 + world_.rng().below(2);
+    const std::size_t has = (lost_ + step) % kRegions;
+    const std::size_t lacks = (has + step) % kRegions;
+    world_.cut(lost_, lacks);
+    world_.start_writer(lost_, "chat");
+    world_.start_writer(lost_, "table", kMergedKeys);
+    if (!world_.run_for(std::chrono::seconds(2)) || !world_.stop_writers() || !gets_all(has))
+      return false;
+    world_.restore(lost_, blank_);
+    if (!gets_all(lacks) || !world_.heal() || !create_topics(lost_)) return false;
+    for (std::size_t region = 0; region < kRegions; ++region) world_.start_writer(region, "chat");
+    world_.start_writer(has, "table", kMergedKeys);
+    if (!link_soon(lost_, lacks) || !link_soon(lost_, has) ||
+        !write_table_once_merging(lost_, lacks)) {
+      return false;
+    }
+    world_.loop().mark("region rebuilt");
+    return world_.disturb(2) && world_.stop_writers() && converge() && has_each_once();
   }
 
   std::size_t cut_off_any() {
@@ -142,31 +186,40 @@ class MergeWorld {
     return world_.await(missing, "the tables do not converge");
   }
 
-  bool has_each_once() {
-    for (std::size_t region = 0; region < kRegions; ++region) {
-      std::set<std::string> seen;
-      for (std::int32_t partition = 0; partition < kMergedPartitions; ++partition) {
-        std::map<std::string, std::int64_t> last;  // by producer
-        const std::vector<ReplicaLog> logs = world_.logs(region, "chat", partition);
-        for (const LoggedRecord& one :
-             logs.empty() ? std::vector<LoggedRecord>() : logs[0].records) {
-          const std::string value = one.value.value_or("");
-          const std::size_t colon = value.rfind(':');
-          const std::int64_t number = base::parse_integer(value.substr(colon + 1)).value_or(-1);
-          const auto [before, is_first] = last.try_emplace(value.substr(0, colon), number);
-          if (!seen.insert(value).second) return world_.fail(value + " has arrived twice");
-          if (!is_first && std::exchange(before->second, number) > number) {
-            return world_.fail(value + " has overtaken a record of its producer");
-          }
+  // What is wrong with the region's log; empty when it has each acknowledged record once.
+  std::string chat_problem(std::size_t region) {
+    std::set<std::string> seen;
+    for (std::int32_t partition = 0; partition < kMergedPartitions; ++partition) {
+      std::map<std::string, std::int64_t> last;  // by producer
+      const std::vector<ReplicaLog> logs = world_.logs(region, "chat", partition);
+      for (const LoggedRecord& one : logs.empty() ? std::vector<LoggedRecord>() : logs[0].records) {
+        const std::string value = one.value.value_or("");
+        const std::size_t colon = value.rfind(':');
+        const std::int64_t number = base::parse_integer(value.substr(colon + 1)).value_or(-1);
+        const auto [before, is_first] = last.try_emplace(value.substr(0, colon), number);
+        if (!seen.insert(value).second) return value + " has arrived twice";
+        if (!is_first && std::exchange(before->second, number) > number) {
+          return value + " has overtaken a record of its producer";
         }
       }
-      for (const auto& writer : world_.writers()) {
-        if (writer->topic != "chat" || std::ranges::includes(seen, writer->acknowledged)) continue;
-        return world_.fail(std::string(kRegionNames.at(region)) + " lacks an acknowledged record");
-      }
     }
-    return true;
+    for (const auto& writer : world_.writers()) {
+      if (writer->topic == "chat" && !std::ranges::includes(seen, writer->acknowledged))
+        return "it lacks an acknowledged record";
+    }
+    return "";
   }
+
+  bool gets_all(std::size_t region) {
+    const auto missing = [&] {
+      std::string why = chat_problem(region);
+      if (!why.empty()) static_cast<void>(world_.run_for(std::chrono::seconds(2)));
+      return why;
+    };
+    return world_.await(missing, fmt::format("the log of {} is wrong", kRegionNames.at(region)));
+  }
+
+  bool has_each_once() { return gets_all(0) && gets_all(1) && gets_all(2); }
 
   // Each region in turn overwrites or deletes every key, sooner than the clocks are apart.
   bool last_writes_win() {
@@ -221,6 +274,8 @@ class MergeWorld {
   }
 
   Regions world_;
+  std::size_t lost_ = 0;
+  std::vector<Backup> blank_;  // of that region, from before its topics
   MergedTable table_;
   bool has_tombstones_ = false;
 };

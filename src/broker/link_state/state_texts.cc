@@ -227,16 +227,6 @@ std::string print(const RetentionPause& value) {
   return print(value.from) + "," + print(value.until) + "," + print(value.lapses);
 }
 
-bool parse(std::string_view text, Inherited& value) {
-  const auto [term, held] = first_fields<2>(text);
-  value.term = term;
-  return !held.empty() && parse(held, value.held);
-}
-
-std::string print(const Inherited& value) {
-  return can_store(value.held) ? value.term + ";" + print(value.held) : "";
-}
-
 bool parse(std::string_view text, Compacted& value) {
   return text == config::kCompactedToEnd || parse(text, value.upto);
 }

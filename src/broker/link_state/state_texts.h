@@ -38,11 +38,9 @@ inline constexpr std::string_view kEndsBeforeKey = "moldau.link.copy.ends";
 inline constexpr std::string_view kBeganKey = "moldau.link.copy.began";
 inline constexpr std::string_view kDisputedFromKey = "moldau.link.disputed.from";
 inline constexpr std::string_view kDisputedUptoKey = "moldau.link.disputed.upto";
-inline constexpr std::string_view kMergedForksKey = "moldau.link.copy.forks";
-inline constexpr std::string_view kInheritedPrefix = "moldau.link.copy.inherited.";
+inline constexpr std::string_view kFounderKey = "moldau.link.founder";
 inline constexpr std::string_view kForkedAtKey = "moldau.link.forked.at";
 inline constexpr std::string_view kSharedOriginsPrefix = "moldau.link.copy.kin.";
-inline constexpr std::string_view kRejoinFloorPrefix = "moldau.link.copy.floor.";
 // The key of a partition's CopyNote (links/partition_state.h) is this prefix and the partition
 // number. In a topic that merges other clusters' topics, a dot and Peer::topic_id follow.
 inline constexpr std::string_view kCopyNotePrefix = "moldau.link.copy.note.";
@@ -87,8 +85,6 @@ inline constexpr std::string_view kCheckpointsPrefix = "moldau.link.copy.read.";
 [[nodiscard]] std::string print(const Tail& value);
 [[nodiscard]] bool parse(std::string_view text, TailOf& value);
 [[nodiscard]] std::string print(const TailOf& value);
-[[nodiscard]] bool parse(std::string_view text, Inherited& value);
-[[nodiscard]] std::string print(const Inherited& value);
 [[nodiscard]] bool parse(std::string_view text, Compacted& value);
 [[nodiscard]] std::string print(const Compacted& value);
 [[nodiscard]] bool parse(std::string_view text, RetentionPause& value);

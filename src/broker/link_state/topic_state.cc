@@ -59,15 +59,13 @@ void for_each_field(Row row, States&... states) {
   row(texts::kDisputedUptoKey, states.history.disputed_upto...);
   row(texts::kRetentionPauseKey, states.history.pause...);
   row(texts::kForkEpochPrefix, states.merge.fork_epochs...);
-  row(texts::kMergedForksKey, states.merge.merged_forks...);
+  row(texts::kFounderKey, states.merge.founder...);
   row(config::kLinkMergedKey, states.merge.merged...);
   row(config::kLinkPeerPrefix, states.merge.peers...);
   row(config::kLinkSettledKey, states.merge.settled...);
   row(config::kLineageImportedKey, states.merge.imported...);
   row(config::kLineageClaimedKey, states.merge.claimed...);
-  row(texts::kInheritedPrefix, states.merge.inherited...);
   row(texts::kSharedOriginsPrefix, states.merge.shared_origins...);
-  row(texts::kRejoinFloorPrefix, states.merge.rejoin_floors...);
   row(config::kLinkReaderPrefix, states.readers...);
   row(config::kSourceRulePrefix, states.source_rules...);
   row(config::kLinkTailOfKey, states.tail_of...);

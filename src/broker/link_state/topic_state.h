@@ -238,16 +238,6 @@ struct TailOf {
   friend bool operator==(const TailOf&, const TailOf&) = default;
 };
 
-// A link may begin to merge from a topic that was a mirror until a promotion. The local topic may
-// then already have some of its records, from the cluster that wrote them before that promotion.
-// `held` says up to which offsets, and `term` is the id of the Term in which that cluster wrote.
-struct Inherited {
-  std::string term;
-  Offsets held;
-
-  friend bool operator==(const Inherited&, const Inherited&) = default;
-};
-
 // How far compaction may have reached before it was turned off.
 struct Compacted {
   // Compaction may have reached these offsets. An empty list stands for the whole log.
@@ -391,9 +381,8 @@ struct HistoryState {
 // links merge into it.
 struct MergeState {
   Merged merged = Merged::kNo;
-  // The ids of the Peers that are forks (topics created with another topic's records), and of the
-  // topics whose records those forks started with.
-  std::vector<base::TopicId> merged_forks;
+  // For a table, the one member that had records before it was merged (links/merge_members.h).
+  std::optional<base::TopicId> founder;
   // The first leader epoch of a Peer's own writes, by the peer's topic id. There is an entry only
   // if both the peer and this topic are forks (topics created with another topic's records), and
   // the peer does not record which topic it was forked from.
@@ -402,20 +391,14 @@ struct MergeState {
   Named<Peer> peers;
   // Below these offsets no region still needs a tombstone, so compaction may remove them.
   Offsets settled;
-  // How far the topic had the records that were merged in from other regions when its current Term
-  // (promotion_history.h) began.
+
+  // Releases up to 0.21.0 let promoted mirrors and forks join a merge, and stored the following
+  // fields and `fork_epochs`. Such merges continue.
+  //
+  // How far a promoted mirror had the records of other regions at its promotion.
   std::optional<Positions> imported;
-  // If a Peer was a mirror until a promotion, its log begins with records that other clusters
-  // wrote. These are the offsets up to which the link reads those records from the peer, and so
-  // must not also import them from the clusters that wrote them.
+  // The offsets up to which a promoted Peer has the records of former writers as its own.
   std::optional<Positions> claimed;
-  // For each Peer that was a mirror until a promotion, by its topic id: how far this topic already
-  // had the records that other clusters had written before that promotion.
-  Named<Inherited> inherited;
-  // For a Peer that has lost records, the offsets up to which it still has the `inherited` records.
-  // When the link continues after that loss (a rejoin), it does not go back below them. The key is
-  // the peer's topic id.
-  Named<Offsets> rejoin_floors;
   // For each Peer, by its topic id, the other origins (see Positions) whose batches in this topic
   // have the same offsets in the peer's log. That is so for the clusters that wrote the peer's
   // records while it was a mirror.

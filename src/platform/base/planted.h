@@ -114,7 +114,8 @@ enum class PlantedBug : std::uint8_t {
   kMirrorSkipsBatch,     // a new leader of a mirror goes on one batch too far
   kFenceIgnored,         // the source of a switchover goes on taking records
   kTailKept,             // a cluster that fails back does not cut off what its successor lacks
-  kImportedTwice,        // a new leader of a merged topic believes the last checkpoint
+  kImportedTwice,        // a merged topic takes a batch that it already has
+  kNothingPassedOn,      // a merge without compaction takes only what its source's clients wrote
   kLastArrivalWins,      // an import replaces a key's value whatever its version
   kVersionByClockAlone,  // a local write may be older than an import before it
   kTombstonesNotHeld,    // compaction does not wait for the other regions

@@ -87,18 +87,17 @@ std::expected<void, std::string> check_region_bindings(std::string_view bindings
 }
 
 std::string LinkCaller::client_id() const {
-  return std::string(kLinkClientPrefix) + link + ":" + region + (skips_imports ? ":merge" : "");
+  return std::string(kLinkClientPrefix) + link + ":" + region;
 }
 
 std::optional<LinkCaller> LinkCaller::of(std::string_view client_id) {
   if (!client_id.starts_with(kLinkClientPrefix)) return std::nullopt;
   std::vector<std::string_view> fields = fields_of(client_id.substr(kLinkClientPrefix.size()), ':');
-  fields.resize(3);
+  fields.resize(2);
   const auto plain = [](std::string_view name) {
     return is_plain_name(name) ? std::string(name) : std::string();
   };
-  return LinkCaller{
-      .link = plain(fields[0]), .region = plain(fields[1]), .skips_imports = fields[2] == "merge"};
+  return LinkCaller{.link = plain(fields[0]), .region = plain(fields[1])};
 }
 
 }  // namespace moldau::config

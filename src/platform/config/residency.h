@@ -70,9 +70,6 @@ class Residency {
 struct LinkCaller {
   std::string link;
   std::string region;  // the region that the link declares for itself
-  // The link imports only records that were produced at the source, so the source need not send
-  // those that it has imported itself.
-  bool skips_imports = false;
 
   [[nodiscard]] std::string client_id() const;
   [[nodiscard]] static std::optional<LinkCaller> of(std::string_view client_id);

@@ -18,8 +18,6 @@
 #include "apis/records/session_charge.h"
 #include "apis/security/residency_gate.h"
 #include "base/reused_memory.h"
-#include "record/filter.h"
-#include "record/linked.h"
 #include "replication/read_policy.h"
 #include "replication/route.h"
 #include "replication/topic_lookup.h"
@@ -499,25 +497,6 @@ class FetchOperation {
   base::Milliseconds32 pause_{0};
 };
 
-// Of what other regions have written, a merging link needs only the offsets.
-void empty_imports(PartitionData& data) {
-  if (!data.records || data.records->empty()) return;
-  base::ByteChain sent;
-  record::BatchIterator batches(data.records->flatten());
-  for (auto next = batches.next(); next; next = batches.next()) {
-    const std::optional<record::BatchView>& batch = *next;
-    if (!batch) {
-      data.records = std::move(sent);
-      return;
-    }
-    if (record::Origin::of(batch->header())) {
-      record::empty_batch(batch->header()).append_to(sent);
-    } else {
-      sent.append(batch->bytes());
-    }
-  }
-}
-
 // Consecutive partitions of one topic share an entry.
 void add_to(wire::FetchResponse& response, const FetchAnswer& item, PartitionData data) {
   auto* last = response.responses.empty() ? nullptr : &response.responses.back();
@@ -656,9 +635,6 @@ rt::Task<wire::FetchResponse> handle_fetch(ApiContext& shard, RequestContext con
     if (waited != nullptr) *waited += last->waited();
   }
   FetchOperation& operation = *last;
-  if (const auto link = config::LinkCaller::of(context.client_id); link && link->skips_imports) {
-    for (FetchAnswer& item : operation.items()) empty_imports(item.data);
-  }
   if (quotas.enabled()) {
     const std::size_t bytes = allowed ? response_bytes(shard, context, operation) : 0;
     response.throttle_time_ms = co_await quotas.pause_after_fetch(context, bytes);

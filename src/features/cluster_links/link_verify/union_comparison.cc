@@ -77,11 +77,31 @@ void UnionComparison::match(base::ProducerId id, Origin& origin) const {
   while (!here.empty() && is_read(Side::kSource)) judge(id, origin, Side::kSource);
 }
 
+bool UnionComparison::has_expired(const Digest& record) const {
+  return record.time >= base::Timestamp(0) && record.time < terms_.expired_before;
+}
+
 void UnionComparison::judge(base::ProducerId id, Origin& origin, Side lacking) const {
   std::deque<Waiting>& has = of_side(origin.sides, other_side(lacking)).waiting;
   const Digest record = has.front().digest;
   has.pop_front();
-  Queue& queue = of_side(origin.sides, lacking);
+  const Unmatched judged{record, lacking,
+                         verdict_on(id, record, of_side(origin.sides, lacking), lacking)};
+  const std::pair key(record.origin_offset, record.content);
+  const auto earlier = origin.unmatched.find(key);
+  if (earlier != origin.unmatched.end() && earlier->second.lacking != lacking) {
+    origin.unmatched.erase(earlier);
+    ++origin.counts.compared;
+  } else if (earlier != origin.unmatched.end() || has_expired(record) ||
+             origin.unmatched.size() >= terms_.unmatched_max) {
+    count(id, origin, judged);
+  } else {
+    origin.unmatched.emplace(key, judged);
+  }
+}
+
+UnionComparison::Verdict UnionComparison::verdict_on(base::ProducerId id, const Digest& record,
+                                                     const Queue& queue, Side lacking) const {
   const Log& log = of_side(logs_, lacking);
   const bool in_copy = lacking == Side::kCopy;
   const bool is_last = queue.waiting.empty();
@@ -91,28 +111,40 @@ void UnionComparison::judge(base::ProducerId id, Origin& origin, Side lacking) c
   // What the link has passed is not on its way, and a deletion may have taken all of an origin.
   const bool has_come = in_copy && record.offset < terms_.copied &&
                         queue.deletions < log.deletions && (deleted || !terms_.copy_hides);
+  // The link brings the records of every origin.
+  const bool is_ahead =
+      in_copy && terms_.copied >= base::Offset(0) && record.offset >= terms_.copied;
   if (id == (in_copy ? terms_.own_origin : terms_.source_origin)) {
     // It was written after the comparison had begun.
-    if (in_copy && is_last && record.origin_offset >= terms_.copy_end) return;
+    if (in_copy && is_last && record.origin_offset >= terms_.copy_end) return Verdict::kIgnored;
     deleted = record.origin_offset < log.read.start;
   } else if (is_last && !has_come &&
-             (id == terms_.own_origin || id == terms_.source_origin ||
+             (is_ahead || id == terms_.own_origin || id == terms_.source_origin ||
               terms_.arriving.contains(id))) {
+    return Verdict::kOnItsWay;
+  }
+  return deleted || has_expired(record) ? Verdict::kDeleted : Verdict::kLacking;
+}
+
+void UnionComparison::count(base::ProducerId id, Origin& origin, const Unmatched& record) {
+  const bool in_copy = record.lacking == Side::kCopy;
+  const base::Offset offset = record.digest.offset;
+  if (record.verdict == Verdict::kOnItsWay) {
     ++(in_copy ? origin.counts.behind : origin.counts.newer_here);
-    return;
-  }
-  if (deleted || (record.time >= base::Timestamp(0) && record.time < terms_.expired_before)) {
+  } else if (record.verdict == Verdict::kDeleted) {
     ++origin.counts.deleted;
-    if (in_copy) origin.counts.dropped.add(record.offset, record.time);
-    return;
+    if (in_copy) origin.counts.dropped.add(offset, record.digest.time);
+  } else if (record.verdict == Verdict::kLacking) {
+    Lack& lack = of_side(origin.sides, record.lacking).lack;
+    if (lack.records++ == 0) lack = {id, record.lacking, 1, offset, offset};
+    lack.first = std::min(lack.first, offset);
+    lack.last = std::max(lack.last, offset);
   }
-  if (queue.lack.records == 0) queue.lack = {.origin = id, .side = lacking, .first = record.offset};
-  ++queue.lack.records;
-  queue.lack.last = record.offset;
 }
 
 bool UnionComparison::needs_another_pass() {
-  for (const auto& [id, origin] : std::exchange(origins_, {})) {
+  for (auto& [id, origin] : std::exchange(origins_, {})) {
+    for (const auto& [key, record] : origin.unmatched) count(id, origin, record);
     finished_.insert(id);
     outcome_.compared += origin.counts.compared;
     outcome_.behind += origin.counts.behind;

@@ -1,6 +1,7 @@
 // Compares one partition of a merged topic without compaction with that of another region. The two
 // logs interleave the records of the regions differently, but each has those of one origin in the
-// order of their offsets there. The code does no I/O and runs on any loop.
+// order of their offsets there, but for records that came late after a trim or a loss. The code
+// does no I/O and runs on any loop.
 #pragma once
 
 #include <array>
@@ -60,8 +61,18 @@ class UnionComparison {
     int deletions = 0;  // of its log, when it last got a record
     Lack lack;
   };
+  enum class Verdict : std::uint8_t { kIgnored, kOnItsWay, kDeleted, kLacking };
+  // A record that the side `lacking` does not have at its place in the order of its origin.
+  struct Unmatched {
+    Digest digest;
+    Side lacking = Side::kCopy;
+    Verdict verdict = Verdict::kLacking;
+  };
   struct Origin {
     std::array<Queue, 2> sides;
+    // By origin offset and content. They count at the end, since the other side may have them
+    // later.
+    std::map<std::pair<base::Offset, std::uint64_t>, Unmatched> unmatched;
     Outcome counts;
   };
   struct Log {
@@ -73,9 +84,13 @@ class UnionComparison {
 
   [[nodiscard]] bool is_read(Side side) const;
   [[nodiscard]] std::size_t waiting(Side side) const;
+  [[nodiscard]] bool has_expired(const Digest& record) const;
   void match(base::ProducerId id, Origin& origin) const;
   // Judges and removes the first waiting record of the side other than `lacking`.
   void judge(base::ProducerId id, Origin& origin, Side lacking) const;
+  [[nodiscard]] Verdict verdict_on(base::ProducerId id, const Digest& record, const Queue& queue,
+                                   Side lacking) const;
+  static void count(base::ProducerId id, Origin& origin, const Unmatched& record);
 
   UnionTerms terms_;
   std::array<Log, 2> logs_;

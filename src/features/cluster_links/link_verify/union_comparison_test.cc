@@ -92,6 +92,18 @@ TEST(UnionComparison, RecordsThatWereCopiedAndDeletedAreNotOnTheirWay) {
   EXPECT_EQ(outcome.dropped.last, Offset(1));
 }
 
+TEST(UnionComparison, RecordsThatCameLateAreNoDifference) {
+  EXPECT_EQ(counts_of(MergedLogs().compare("a0 a1 a2 a3", "a2 a3 a0 a1")),
+            (std::array<std::int64_t, 5>{4, 0, 0, 0, 0}));
+  EXPECT_EQ(MergedLogs().compare("a0 a1 a2 a3", "a2 a3 a0").lacks.size(), 1U);
+}
+
+TEST(UnionComparison, TheLinkBringsALostRegionsRecordsThatItHasYetToRead) {
+  MergedLogs logs;
+  logs.terms.copied = Offset(1);
+  EXPECT_EQ(counts_of(logs.compare("a0 a1", "a0")), (std::array<std::int64_t, 5>{1, 1, 0, 0, 0}));
+}
+
 TEST(UnionComparison, AStandbyContinuesTheRegionThatItHasReplaced) {
   MergedLogs logs;
   logs.terms.same_as = {{kReplaced, kEu}};

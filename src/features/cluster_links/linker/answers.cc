@@ -6,6 +6,7 @@
 #include "client/link_admin.h"
 #include "controller_server/admin_changes.h"
 #include "linker/commands.h"
+#include "linker/merge_admission.h"
 #include "links/cut_plan.h"
 #include "links/promotion_record.h"
 #include "rt/call_all.h"
@@ -75,16 +76,36 @@ void tell_visit(LocalCluster& local_cluster, const broker::AdmittedVisit& visit,
   tell(local_cluster.broker().shard(0).admin_log(), visit.context, changes);
 }
 
+// The tables that this visit marks as merged.
+std::vector<base::TopicName> new_tables(LocalCluster& local_cluster,
+                                        const broker::AdmittedVisit& visit) {
+  std::vector<base::TopicName> names;
+  const broker::ImagePtr image = local_cluster.broker().image();
+  for (std::size_t i = 0; visit.reader.merges && i < visit.topics.size(); ++i) {
+    const auto topic = links::LocalTopic::find(*image, visit.topics[i].name.view());
+    if (topic && visit.topics[i].copies && visit.may_alter[i] && !topic->merged() &&
+        local_cluster.is_compacted(*topic)) {
+      names.push_back(topic->topic().name);
+    }
+  }
+  return names;
+}
+
 rt::Task<> store_visit(LocalCluster* local_cluster, const broker::AdmittedVisit* visit,
                        wire::VisitSourceResponse* response) {
+  const FilledTopics filled = co_await which_have_records(local_cluster->client().get(),
+                                                          new_tables(*local_cluster, *visit));
   const broker::ImagePtr image = local_cluster->broker().image();
   std::vector<links::Change> changes;
   std::vector<std::size_t> places;
   for (std::size_t i = 0; i < visit->topics.size(); ++i) {
-    const wire::VisitSourceRequest::Topic& asked = visit->topics[i];
+    wire::VisitSourceRequest::Topic asked = visit->topics[i];
     const metadata::Topic* found = image->topic(asked.name.view());
     if (found == nullptr || found->id != asked.topic_id) continue;
     const links::LocalTopic topic(*image, *found);
+    // Clients may have begun to write since the link has looked.
+    if (!topic.merged() && filled.contains(asked.name) && filled.at(asked.name))
+      asked.founder = topic.id();
     auto planned = links::plan_visit(topic, local_cluster->is_compacted(topic),
                                      {visit->reader, visit->may_alter[i]}, asked);
     if (!planned) {

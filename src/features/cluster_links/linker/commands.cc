@@ -13,6 +13,7 @@
 #include "linker/left_out.h"
 #include "linker/promotion_commands.h"
 #include "links/deletions.h"
+#include "links/merge_members.h"
 #include "links/stops.h"
 #include "links/stored_cut.h"
 #include "links/succession.h"
@@ -185,6 +186,20 @@ rt::Task<Planned<links::LinkSpec>> with_new_encryption(LocalCluster* local_clust
   co_return std::move(*link);
 }
 
+Planned<void> check_tombstones(LocalCluster& local_cluster, const metadata::Image& image,
+                               std::string_view link, const Intent& rejoin) {
+  for (const base::TopicName& name : rejoin.topics) {
+    const auto topic = links::LocalTopic::find(image, name.view());
+    if (!topic || !topic->peer(link) || !local_cluster.is_compacted(*topic)) continue;
+    const auto config = local_cluster.broker().publisher().topic_config(topic->topic());
+    const base::Timestamp since =
+        local_cluster.loop().wall_now() - config->delete_retention.count();
+    std::string why = links::rejoin_refusal(*topic, link, since);
+    if (!why.empty()) return refuse_command(std::move(why));
+  }
+  return {};
+}
+
 wire::ManageLinkResponse response_to(Intent intent, const SwitchoverFindings& findings) {
   wire::ManageLinkResponse response = findings.response();
   response.topics = std::move(intent.topics);
@@ -227,6 +242,8 @@ rt::Task<Planned<wire::ManageLinkResponse>> carry_out_command(
     if (command == LinkCommand::kForget)
       co_await left_out.update(&local_cluster->loop(), image.get());
     Intent intent = CO_TRY(plan_command(*image, *request, wanted, findings, left_out.get()));
+    if (command == LinkCommand::kRejoin && !request->accepts_loss)
+      CO_TRY(check_tombstones(*local_cluster, *image, request->name, intent));
     if (command == LinkCommand::kDelete) {
       const std::string why = co_await leave_cut_to_groups(local_cluster, image, request->name);
       if (!why.empty()) co_return refuse_command(why + " Try again, or pause the link.");

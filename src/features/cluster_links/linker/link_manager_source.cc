@@ -9,6 +9,7 @@
 #include "config/protection.h"
 #include "linker/link_manager.h"
 #include "linker/link_pattern.h"
+#include "linker/merge_admission.h"
 #include "links/settings_plan.h"
 #include "links/source_release.h"
 #include "wire/admin_tags.h"
@@ -238,11 +239,17 @@ rt::Task<std::string> LinkManager::visit(Round* round) {
   wire::VisitSourceRequest request;
   request.cluster_id = local_cluster_->broker().cluster_id();
   request.merges = link_.merges();
+  Founders founders;
+  if (link_.merges()) {
+    founders = co_await admit_sources(local_cluster_, source_.get(), round->image.get(),
+                                      &round->topics, &round->plans);
+  }
   std::map<base::TopicName, std::size_t> places;
   for (const links::SourceTopic& topic : round->topics) {
     places[topic.name] = request.topics.size();
     auto& asked = request.topics.emplace_back(links::visit_for(*round->image, link_, topic));
     asked.copies = (asked.copies || link_.merges()) && !round->plans.contains(topic.name);
+    asked.founder = founders[topic.name];
     if (asked.copies && !announced_.contains(topic.id)) {
       asked.unknown_tags.push_back({.tag = wire::kCopyingBeginsTag, .bytes = {}});
     }
@@ -273,6 +280,8 @@ rt::Task<std::string> LinkManager::visit(Round* round) {
     }
   }
   for (const auto& [name, place] : places) round->plans.try_emplace(name, postponed_plan(""));
+  if (link_.merges())
+    co_await postpone_filled_tables(local_cluster_, round->image.get(), &founders, &round->plans);
   co_return "";
 }
 

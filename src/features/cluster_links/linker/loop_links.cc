@@ -10,7 +10,7 @@
 #include "linker/abort_markers.h"
 #include "linker/local_cluster.h"
 #include "links/checkpoints.h"
-#include "links/merge_history.h"
+#include "links/merge_members.h"
 #include "links/plan.h"
 #include "links/restored_term.h"
 #include "links/trim_plan.h"
@@ -34,33 +34,6 @@ void give_note(PullTarget& target, const links::LocalTopic& topic) {
   target.stored = links::note_of(topic, target.source_id, index_of(target));
   target.change = topic.change();
   target.partitions = static_cast<std::int64_t>(topic.partitions());
-}
-
-// Where the last term has ended that the peer has written. Empty when there is none.
-links::Offsets mirrored_of(const links::LocalTopic& topic, const links::Peer& peer) {
-  const links::PromotionHistory lineage =
-      links::PromotionHistory::of(topic.id(), topic.stored(), "");
-  for (std::size_t place = lineage.terms().size() - 1; place-- > 0;) {
-    if (lineage.terms()[place].topic_id() != peer.topic_id) continue;
-    return lineage.end_of(place).value_or(links::Offsets());
-  }
-  return {};
-}
-
-// How far the log has the records of each merging region.
-auto imports_of(const storage::Log& log) {
-  decltype(links::PartitionReport::imports) imports;
-  const auto& producers = log.producers().producers();
-  for (auto at = producers.lower_bound(record::kResetProducerId);
-       at != producers.end() && record::is_reserved(at->first); ++at) {
-    const logstate::BatchMetadata* last = at->second.last_batch();
-    if (last == nullptr) continue;
-    imports.push_back(
-        {.origin = at->first.value(),
-         .end = record::Origin::of(at->first, at->second.epoch, last->first_sequence()).end,
-         .committed = last->last_offset < log.high_watermark()});
-  }
-  return imports;
 }
 
 void tell_producer(links::PartitionReport& told, const storage::Log& log, base::ProducerId id) {
@@ -206,13 +179,14 @@ void LoopLinks::want_mirror(Wanted& wanted, const links::LocalTopic& topic) cons
 void LoopLinks::want_merges(Wanted& wanted, const links::LocalTopic& topic) {
   const std::vector<links::Peer> peers = links::peers_of(topic.settings());
   std::map<std::string_view, std::vector<links::Checkpoint>> checkpoints;
-  std::map<std::string_view, links::Offsets> mirrored;
-  for (const links::Peer& peer : peers) mirrored[peer.link] = mirrored_of(topic, peer);
+  const links::Offsets shared = links::shared_ends_of(topic.stored());
   for (PullTarget& led : led_of(topic)) {
     const broker::Partition* partition = replicas_->partitions().find(led.id);
     if (partition == nullptr || peers.empty()) continue;
     led.own_origin = links::origin_id(cluster_id_, topic.id());
     led.dispute = links::dispute_of(topic.stored(), index_of(led));
+    led.shared_end = links::offset_at(shared, index_of(led));
+    led.is_only_peer = peers.size() == 1;
     const bool compacted = partition->config().cleanup_compact;
     if (config::has_left_merge_kind(topic.settings(), compacted)) continue;
     if (compacted) led.table = wanted.tables[led.id] = table_for(led);
@@ -225,8 +199,6 @@ void LoopLinks::want_merges(Wanted& wanted, const links::LocalTopic& topic) {
       }
       std::vector<links::Checkpoint>& of_peer = checkpoints[peer.link];
       if (of_peer.empty()) of_peer = links::checkpoints_of(topic, peer);
-      target.mirrored = links::offset_at(mirrored[peer.link], index_of(target));
-      target.shared_origins = links::shared_origins_of(topic, peer);
       target.checkpoint = of_peer[index_of(target)];
       give_note(target, topic);
       target.peer_cluster_id = peer.cluster_id;
@@ -368,7 +340,6 @@ rt::Task<std::vector<links::PartitionReport>> LoopLinks::report(std::vector<base
       told.commits_end = producers.commits_end();
       if (topic.state() == config::LinkState::kSealing) tell_tail(topic, *partition, told);
       told.compacted_upto = compacted_upto_of(topic, led, *partition->log());
-      told.imports = imports_of(*partition->log());
       told.replicas_agree = !replica.under_min_isr() &&
                             replica.followers_with(told.end).size() + 1 == replica.isr().size();
       for (const auto& [key, puller] : pullers_) {

@@ -3,13 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/planted.h"
 #include "base/result.h"
 #include "linker/append_rules.h"
 #include "linker/pull.h"
+#include "linker/union_imports.h"
 #include "links/checkpoints.h"
 #include "links/plan.h"
-#include "record/placeholder.h"
 #include "replication/partition_copies.h"
 #include "rt/work.h"
 #include "wire/link_commands.h"
@@ -21,24 +20,18 @@ namespace {
 
 // More is unpacked off the loop.
 constexpr std::size_t kJudgedInPlaceBytesMax = std::size_t{16} << 10;
-constexpr std::size_t kScanBytes = std::size_t{1} << 20;
 // A window that is further behind the log's end may be cheaper to begin anew.
 constexpr std::int64_t kWindowGapMax = 10'000;
 constexpr std::int16_t kProduceByNameVersion = 12;
-// A log may have no import of an origin at all.
-constexpr int kRecallReadsMax = 80;
-constexpr std::size_t kRecallReadBytes = std::size_t{256} << 10;
 // A stopped merge counts again at each look at its source.
 constexpr int kCountReadsMax = 64;
-constexpr const char* kLogChanged = "Its log here has changed while it was read.";
 
 // How far the log has the records of that origin, since it last rejoined.
 links::BatchFingerprint imported_of(const storage::Log& log, base::ProducerId origin,
                                     const links::CopyNote& note) {
   const logstate::ProducerEntry* entry = log.producers().find(origin);
   if (entry == nullptr || entry->last_batch() == nullptr ||
-      entry->last_batch()->last_offset < note.rejoined.own_end ||
-      base::planted(base::PlantedBug::kImportedTwice)) {
+      entry->last_batch()->last_offset < note.rejoined.own_end) {
     return {};
   }
   const logstate::BatchMetadata& batch = *entry->last_batch();
@@ -82,36 +75,9 @@ rt::Task<Pulled<>> open_window(Table* table, storage::Log* log, base::Timestamp 
   co_return {};
 }
 
-// Looks back from the log's end in growing steps. If it finds none, or cannot read, the merge
-// presumes its offset, and the comparison with the source reports the error.
-rt::Task<std::optional<record::BatchHeader>> last_import_in(storage::Log* log,
-                                                            base::ProducerId origin) {
-  std::optional<record::BatchHeader> last;
-  int reads = 0;
-  base::Offset upto = log->end_offset();
-  for (std::int64_t width = 1; !last && upto > log->log_start_offset(); width *= 2) {
-    const base::Offset first = std::max(log->log_start_offset(), upto - width);
-    for (base::Offset from = first; from < upto;) {
-      if (++reads > kRecallReadsMax) co_return std::nullopt;
-      const auto read =
-          co_await log->read({.from = from, .upto = upto, .bytes_max = kRecallReadBytes});
-      if (!read) co_return std::nullopt;
-      const auto batches = links::whole_batches(read->batches);
-      if (!batches) co_return std::nullopt;
-      for (const record::BatchView& batch : *batches) {
-        if (batch.header().producer_id == origin) last = batch.header();
-      }
-      if (read->next_offset <= from) break;
-      from = read->next_offset;
-    }
-    upto = first;
-  }
-  co_return last;
-}
-
 class MergeSink final : public Sink {
  public:
-  explicit MergeSink(Pull& pull) : pull_(&pull), context_(pull.context) {}
+  explicit MergeSink(Pull& pull) : pull_(&pull), context_(pull.context), imports_(pull) {}
 
   bool fits(const broker::Partition& partition) const override {
     const config::TopicLink& link = partition.config().link;
@@ -133,16 +99,14 @@ class MergeSink final : public Sink {
     }
     const links::Checkpoint from = links::resume_from(stored, note, own_end);
     if (from.last.end >= committed_.last.end) committed_ = from;
-    held_ = {};
-    pull_->presumed = base::Offset(0);
+    imports_ = UnionImports(*pull_);
     pending_ = committed_;
     pull_->advance(committed_.last);
     if (context_->kind == PullKind::kTable) {
       pull_->target.table->stale = true;
       takes_own_ = true;
-    } else {
-      // A table's log also has what others have passed on, which says nothing about this peer's
-      // log.
+    } else if (pull_->target.is_only_peer) {
+      // What other regions have passed on would say nothing about how far this link has read.
       const links::BatchFingerprint imported = imported_of(log, pull_->target.peer_origin(), note);
       if (imported.end > pull_->last.end ||
           (imported.end == pull_->last.end && !pull_->last.identifies())) {
@@ -154,7 +118,6 @@ class MergeSink final : public Sink {
       if (links::is_loss(stop->kind) && stop->to.end >= pull_->last.end) pull_->advance(stop->to);
     }
     note_committed(log);
-    co_await recall_last_import(partition->log());
     co_return {};
   }
 
@@ -168,23 +131,13 @@ class MergeSink final : public Sink {
       std::vector<links::AbortedFrom> aborted;
       if (const auto& told = data->aborted_transactions) aborted = links::aborted_from(*told);
       links::keep_committed(batches, std::move(aborted));
-      std::erase_if(batches, [&](const record::BatchView& batch) {
-        if (batch.header().producer_id != pull_->target.own_origin) return false;
-        // The log here may have lost a write that the peer has, and the tables would never agree.
-        const record::Origin origin = links::origin_of(batch.header(), pull_->target.own_origin);
-        return !takes_own_ || origin.end <= partition->log()->log_start_offset();
-      });
-      links::BatchFingerprint last = links::BatchFingerprint::of(newest);
       if (context_->kind == PullKind::kUnion) {
-        // The source sends its imports without records. Their time tells how long a link was away.
-        if (record::Origin::of(newest))
-          last.time =
-              links::BatchFingerprint::of_import(last.end, last.span, newest.max_timestamp).time;
-        CO_TRY(co_await import_missing(partition, std::move(batches)));
-      } else if (!batches.empty()) {
-        CO_TRY(co_await import_winners(std::move(batches)));
+        CO_TRY(co_await imports_.append_missing(partition, std::move(batches)));
+      } else {
+        drop_own_writes(batches, *partition->log());
+        if (!batches.empty()) CO_TRY(co_await import_winners(std::move(batches)));
       }
-      pull_->advance(last);
+      pull_->advance(links::BatchFingerprint::of(newest));
       partition = pull_->writable();
       if (partition != nullptr) note_committed(*partition->log());
     }
@@ -215,7 +168,8 @@ class MergeSink final : public Sink {
     std::int64_t left = shown.start - pull_->last.end;
     from = std::max(from, log->log_start_offset());
     for (int reads = 0; from < upto && upto - from >= left && reads < kCountReadsMax; ++reads) {
-      const links::Batches read = CO_TRY(co_await read_own(log, &from, log->high_watermark()));
+      const links::Batches read =
+          CO_TRY(co_await read_own(pull_, log, &from, log->high_watermark(), true));
       for (const record::BatchView& batch : read) {
         const record::BatchHeader& own = batch.header();
         if (own.base_offset >= upto || record::Origin::of(own)) continue;
@@ -238,40 +192,12 @@ class MergeSink final : public Sink {
   }
 
  private:
-  // A promotion makes the log forget its producers, and the first checkpoint is only an offset.
-  rt::Task<> recall_last_import(storage::Log* log) {
-    const base::Offset end = pull_->last.end;
-    if (context_->kind != PullKind::kUnion || end == base::Offset(0) || pull_->last.identifies() ||
-        pull_->target.stored.note.rejoined.count > 0) {
-      co_return;
-    }
-    // The peer may have been restored, and have grown again, since it was mirrored.
-    if (end == pull_->target.mirrored) {
-      const auto read = co_await log->read({.from = end - 1, .upto = end, .bytes_max = 1});
-      const auto copied =
-          record::BatchView::parse(read ? read->batches.flatten() : base::SharedBytes());
-      if (!copied || copied->header().next_offset() != end ||
-          record::is_placeholder(copied->header()))
-        co_return;
-      links::BatchFingerprint mark = links::BatchFingerprint::of(copied->header());
-      mark.epoch = base::kNoLeaderEpoch;
-      co_return pull_->advance(mark);
-    }
-    const auto last = co_await last_import_in(log, pull_->target.peer_origin());
-    if (!last) co_return;
-    const links::BatchFingerprint mark = links::BatchFingerprint::of_import(*last);
-    if (mark.end == end) pull_->advance(mark);
-  }
-
-  links::ImportParameters terms_for(const broker::Partition& partition) const {
-    // Far from an overflow, whatever delete.retention.ms says.
-    const std::int64_t kept = std::min(partition.config().delete_retention.count(), INT64_MAX / 2);
-    return {.peer_origin = pull_->target.peer_origin(),
-            .from = pull_->cursor,
-            .offset = partition.log()->end_offset(),
-            .delete_horizon = context_->loop->time_bounds().stamp + kept,
-            .keeps_losers = context_->link.is_on(wire::link_setting::kConflicts),
-            .peer_cluster_id = pull_->target.peer_cluster_id};
+  void drop_own_writes(links::Batches& batches, const storage::Log& log) const {
+    std::erase_if(batches, [&](const record::BatchView& batch) {
+      if (batch.header().producer_id != pull_->target.own_origin) return false;
+      // The log here may have lost a write that the peer has, and the tables would never agree.
+      return !takes_own_ || links::origin_of(batch.header(), {}).end <= log.log_start_offset();
+    });
   }
 
   // What compaction may hide of the writes that a table has had.
@@ -299,66 +225,6 @@ class MergeSink final : public Sink {
     pending_.own_end = log.end_offset();
     pending_.own_epoch = log.epoch_for_offset(log.end_offset() - 1).value_or(base::kNoLeaderEpoch);
     if (log.high_watermark() >= pending_.own_end) committed_ = pending_;
-  }
-
-  Pulled<> import_all(broker::Partition& partition, const links::Batches& batches) {
-    ASSERT(context_->kind == PullKind::kUnion);
-    const links::ImportParameters terms = terms_for(partition);
-    const links::BatchFingerprint imported =
-        imported_of(*partition.log(), terms.peer_origin, pull_->target.stored.note);
-    auto judged =
-        links::take_all(batches, terms, imported.end, context_->replicas->codec_contexts());
-    if (!judged) return halted(judged.error());
-    return pull_->append(partition, std::move(judged->winners));
-  }
-
-  // As import_all(), without the disputed batches that the log has.
-  rt::Task<Pulled<>> import_missing(broker::Partition* partition, links::Batches batches) {
-    links::Batches disputed;
-    std::ranges::copy_if(batches, std::back_inserter(disputed),
-                         [&](const record::BatchView& batch) {
-                           return (pull_->target.dispute.touches(batch.header()) ||
-                                   batch.header().base_offset < pull_->presumed) &&
-                                  !record::Origin::of(batch.header());
-                         });
-    if (disputed.empty()) {
-      if (pull_->cursor >= std::max(pull_->target.dispute.upto, pull_->presumed)) held_ = {};
-      co_return import_all(*partition, batches);
-    }
-    const broker::Partition::Use use(*partition);
-    links::HeldBatches held = std::exchange(held_, {});
-    CO_TRY(co_await find_held(partition->log(), &disputed, &held));
-    // Another link may bring the same batches, so the rest is read in the turn that appends.
-    co_await broker::Partition::Copies(*partition).wait_for_turn(partition->take_append_ticket());
-    Pulled<> done = co_await find_held(partition->log(), &disputed, &held);
-    if (pull_->writable() != partition) done = try_again(kLeaderChanged);
-    if (done) {
-      std::erase_if(batches, [&](const record::BatchView& batch) { return held.has(batch); });
-      held_ = std::move(held);
-      done = import_all(*partition, batches);
-    }
-    broker::Partition::Copies(*partition).end_turn();
-    co_return done;
-  }
-
-  // To where the log ends now.
-  rt::Task<Pulled<>> find_held(storage::Log* log, const links::Batches* wanted,
-                               links::HeldBatches* held) {
-    const base::Offset end = log->end_offset();
-    if (!held->covers(*wanted)) {
-      const base::Timestamp since =
-          held->begin(*wanted, std::max(pull_->target.dispute.end(), pull_->presumed));
-      if (since > base::Timestamp(0)) {
-        const auto found = co_await log->offset_for_timestamp(since, end);
-        if (!found) co_return try_again(found.error().message);
-        held->scan({}, found->value_or(storage::FoundOffset{.offset = end}).offset, *wanted);
-      }
-    }
-    for (base::Offset at = held->scanned_to(); at < end;) {
-      const links::Batches batches = CO_TRY(co_await read_own(log, &at, end));
-      held->scan(batches, at, *wanted);
-    }
-    co_return {};
   }
 
   rt::Task<Pulled<>> import_winners(links::Batches batches) {
@@ -415,7 +281,8 @@ class MergeSink final : public Sink {
     CO_TRY(co_await scan_to_end(partition->log(), batches));
     const base::Offset end = pull_->target.table->window->scanned_to();
     auto judge = [window = pull_->target.table->window, imports = *batches,
-                  terms = terms_for(*partition), past = compacted_past(*partition->log())] {
+                  terms = pull_->import_parameters(*partition),
+                  past = compacted_past(*partition->log())] {
       return window->judge(imports, terms, past);
     };
     links::Judged judged = CO_TRY(co_await unpacking(context_->loop, batches, std::move(judge)));
@@ -426,27 +293,6 @@ class MergeSink final : public Sink {
     co_return judged;
   }
 
-  // The next committed batches of the log below `end`. It moves `from` behind them.
-  rt::Task<Pulled<links::Batches>> read_own(storage::Log* log, base::Offset* from,
-                                            base::Offset end) {
-    if (pull_->writable() == nullptr) co_return try_again(kLeaderChanged);
-    const base::Offset first = std::max(*from, log->log_start_offset());
-    const std::uint64_t past = log->past_changes();
-    const auto read =
-        co_await log->read_committed({.from = first, .upto = end, .bytes_max = kScanBytes});
-    if (!read) co_return try_again(read.error().message);
-    // Only in a sound log does an empty read mean that compaction has taken the rest.
-    if (log->failure() != nullptr) co_return try_again(log->failure()->message);
-    if (log->past_changes() != past || log->end_offset() < end) {
-      co_return try_again(kLogChanged);
-    }
-    auto batches = links::whole_batches(read->batches);
-    if (!batches) co_return try_again("Its log here cannot be read.");
-    links::keep_committed(*batches, links::aborted_from(read->aborted));
-    *from = read->next_offset > first ? read->next_offset : end;
-    co_return std::move(*batches);
-  }
-
   // To where the log ends now.
   rt::Task<Pulled<>> scan_to_end(storage::Log* log, const links::Batches* imports) {
     const std::shared_ptr<links::VersionWindow> window = pull_->target.table->window;
@@ -454,7 +300,7 @@ class MergeSink final : public Sink {
     const std::uint64_t past = log->past_changes();
     while (window->scanned_to() < end) {
       base::Offset upto = window->scanned_to();
-      const links::Batches batches = CO_TRY(co_await read_own(log, &upto, end));
+      const links::Batches batches = CO_TRY(co_await read_own(pull_, log, &upto, end, true));
       if (log->past_changes() != past) co_return try_again(kLogChanged);
       auto scanned =
           co_await unpacking(context_->loop, &batches,
@@ -523,7 +369,7 @@ class MergeSink final : public Sink {
   bool takes_own_ = false;     // a table takes back its own writes, until it has all of its peer
   links::Checkpoint pending_;  // committed once the high watermark has reached its own_end
   links::Checkpoint committed_;
-  links::HeldBatches held_;
+  UnionImports imports_;
 };
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "replication/partition_copies.h"
+#include "wire/link_commands.h"
 
 namespace moldau::linker {
 
@@ -46,11 +47,15 @@ void Pull::begin_proof() {
   fetched_epoch = base::kNoLeaderEpoch;
 }
 
-bool Pull::presumes() const {
-  const links::CopyNote& note = target.stored.note;
-  return context->kind == PullKind::kUnion && !last.identifies() && presumed == base::Offset(0) &&
-         last.end > std::max(note.owed_from, base::Offset(0)) && note.rejoined.count == 0 &&
-         !note.stop && !intended().stop;
+links::ImportParameters Pull::import_parameters(const broker::Partition& partition) const {
+  // Far from an overflow, whatever delete.retention.ms says.
+  const std::int64_t kept = std::min(partition.config().delete_retention.count(), INT64_MAX / 2);
+  return {.peer_origin = target.peer_origin(),
+          .from = cursor,
+          .offset = partition.log()->end_offset(),
+          .delete_horizon = context->loop->time_bounds().stamp + kept,
+          .keeps_losers = context->link.is_on(wire::link_setting::kConflicts),
+          .peer_cluster_id = target.peer_cluster_id};
 }
 
 links::SourcePast Pull::past_verdict() const {

@@ -25,6 +25,7 @@ namespace moldau::linker {
 inline constexpr base::Duration kPullBackoffMin = std::chrono::milliseconds(10);
 inline constexpr base::Duration kPullBackoffMax = std::chrono::seconds(1);
 inline constexpr const char* kLeaderChanged = "Its leader here has changed.";
+inline constexpr const char* kLogChanged = "Its log here has changed while it was read.";
 
 enum class PullKind : std::uint8_t {
   kMirror,
@@ -74,13 +75,10 @@ struct PullTarget {
   // records. Two copies of the topic may have different records at these offsets
   // (links/disputes.h).
   links::Dispute dispute;
-  // For a merged topic that was a mirror until it was promoted (made writable), the offset below
-  // which the local log is a copy of the source's log.
-  base::Offset mirrored{0};
-  // For a merged topic, a list of origin ids (links::origin_id()), each of which names a topic in a
-  // cluster. The source's log should have the batches that were first written to those topics at
-  // their original offsets.
-  std::vector<base::ProducerId> shared_origins;
+  // For a merged topic, the partition's entry in links::shared_ends_of().
+  base::Offset shared_end{0};
+  // For a merged topic, true if no other link merges into it.
+  bool is_only_peer = false;
   // The partition's links::CopyNote as stored in the metadata: where copying began, the source's
   // leader epochs, the skipped ranges, and why copying has stopped, if it has.
   links::StoredNote stored;
@@ -228,9 +226,8 @@ struct Pull {
   // Starts a new check that the source still has the last copied batch. If that batch is known,
   // `cursor` moves back into it, so that the next fetch returns it again.
   void begin_proof();
-  // Returns whether a merge would resume at an offset for which it knows no batch to compare with
-  // the source's log. An example is an offset taken from the topic's promotion history.
-  [[nodiscard]] bool presumes() const;
+  // Returns how a merge appends the batches from `cursor` on to the partition's log.
+  [[nodiscard]] links::ImportParameters import_parameters(const broker::Partition& partition) const;
   // Returns whether the source's metadata was rolled back, according to the RollbackCheck in
   // `past`. Returns kKept if no check covers the leader epoch of the last copied batch.
   [[nodiscard]] links::SourcePast past_verdict() const;
@@ -300,10 +297,6 @@ struct Pull {
   base::Timestamp complete_at{0};
   // When the last fetch was sent. If either node stalls, its response is no newer than that.
   base::Timestamp asked_at{0};
-  // The offset at which a merge would have resumed unverified (see presumes()), before it moved
-  // back to a batch that both logs share; otherwise 0. The local log may already have any source
-  // batch below this offset.
-  base::Offset presumed{0};
   // Flow control: the high watermark must reach this offset before much more is appended.
   base::Offset flow_mark{0};
   std::size_t bytes_since_mark = 0;

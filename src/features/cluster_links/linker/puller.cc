@@ -146,9 +146,7 @@ rt::Task<> Puller::run() {
 rt::Task<> Puller::connect() {
   std::expected<client::ClusterOptions, std::string> options = std::unexpected("");
   if (!context_.is_local()) {
-    const config::LinkCaller caller{.link = context_.link.name,
-                                    .region = region_,
-                                    .skips_imports = context_.kind == PullKind::kUnion};
+    const config::LinkCaller caller{.link = context_.link.name, .region = region_};
     options =
         co_await source_options(loop_, &context_.replicas->node().config(), context_.link, caller);
   } else if (std::optional<client::ClusterOptions> own = own_options(*context_.replicas)) {

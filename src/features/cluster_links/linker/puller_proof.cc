@@ -88,22 +88,18 @@ rt::Task<> ask_about(client::Cluster* source, const std::vector<PullRef>* pulls)
   }
 }
 
-// The first batch in the range; with origins, the first that was written at one of them. `own` is
-// the origin of those that are no imports.
+// The first batch in the range; with an origin, the first that was imported from there.
 rt::Task<Pulled<std::optional<record::BatchHeader>>> own_batch_in(
-    storage::Log* log, base::Offset from, base::Offset upto, std::vector<base::ProducerId> origins,
-    base::ProducerId own) {
+    storage::Log* log, base::Offset from, base::Offset upto,
+    std::optional<base::ProducerId> origin) {
   while ((from = std::max(from, log->log_start_offset())) < upto) {
     const auto read = co_await log->read(
-        {.from = from, .upto = upto, .bytes_max = origins.empty() ? 1 : kSearchReadBytes});
+        {.from = from, .upto = upto, .bytes_max = origin ? kSearchReadBytes : 1});
     if (!read) co_return try_again(read.error().message);
     const auto batches = links::whole_batches(read->batches);
     if (!batches) co_return try_again("Its log here cannot be read.");
     for (const record::BatchView& batch : *batches) {
-      const record::BatchHeader& header = batch.header();
-      if (origins.empty()) co_return header;
-      if (header.attributes.control() || record::is_placeholder(header)) continue;
-      if (std::ranges::count(origins, links::origin_of(header, own).id) > 0) co_return header;
+      if (!origin || batch.header().producer_id == *origin) co_return batch.header();
     }
     if (read->next_offset <= from) break;
     from = read->next_offset;
@@ -115,7 +111,7 @@ rt::Task<Pulled<std::optional<record::BatchHeader>>> own_batch_in(
 struct SearchTerms {
   base::Offset from;  // at the source
   base::Offset upto;
-  std::vector<base::ProducerId> origins;  // of a merged topic
+  std::optional<base::ProducerId> origin;  // of a merged topic
   // A batch that compaction has thinned counts as common if its offsets and its producer agree.
   bool trusts_thinned = true;
 };
@@ -123,13 +119,12 @@ struct SearchTerms {
 struct Divergence {
   std::optional<links::BatchFingerprint> common;  // the newest batch that both logs have
   bool differs = false;               // the source has other records in the place of a later one
-  bool lost = false;                  // and had sent that one itself, to a merge
   base::Offset other_end{INT64_MAX};  // of the first batch that differs, be it only a marker
 };
 
-record::Match hold_against(const Pull& pull, const record::BatchHeader& own,
-                           const links::BatchFingerprint& mark, const record::BatchHeader& there,
-                           const SearchTerms& terms, Divergence& found) {
+record::Match hold_against(const record::BatchHeader& own, const links::BatchFingerprint& mark,
+                           const record::BatchHeader& there, const SearchTerms& terms,
+                           Divergence& found) {
   const Continuity judged = links::judge_continuity(mark, {.batch = there});
   if (judged == Continuity::kSameBatch ||
       (judged == Continuity::kUntested && terms.trusts_thinned)) {
@@ -142,11 +137,10 @@ record::Match hold_against(const Pull& pull, const record::BatchHeader& own,
   const auto has_data = [](const record::BatchHeader& header) {
     return header.record_count > 0 && !header.attributes.control();
   };
-  if (terms.origins.empty() ? !has_data(own) || !has_data(there) : record::is_placeholder(there)) {
+  if (!terms.origin ? !has_data(own) || !has_data(there) : record::is_placeholder(there)) {
     return record::Match::kUnknown;
   }
   found.differs = true;
-  found.lost = found.lost || own.producer_id == pull.target.peer_origin();
   return record::Match::kDifferent;
 }
 
@@ -154,18 +148,17 @@ rt::Task<Pulled<Divergence>> find_divergence(client::Cluster* source, PullRef pu
                                              storage::Log* log, SearchTerms terms) {
   Divergence found;
   if (terms.from >= terms.upto) co_return found;
-  const bool mirrors = terms.origins.empty();
+  const bool mirrors = !terms.origin;
   record::DivergenceSearch search(log->log_start_offset(), log->end_offset(),
                                   kSearchReadsInVainMax);
   while (const std::optional<base::Offset> at = search.next()) {
-    const std::optional<record::BatchHeader> own = CO_TRY(
-        co_await own_batch_in(log, *at, search.upto(), terms.origins, pull->target.own_origin));
+    const std::optional<record::BatchHeader> own =
+        CO_TRY(co_await own_batch_in(log, *at, search.upto(), terms.origin));
     // A placeholder for damage that the read has met would look like another history.
     if (pull->writable() == nullptr) break;
     links::BatchFingerprint mark;
     if (own)
-      mark = !mirrors && record::Origin::of(*own) ? links::BatchFingerprint::of_import(*own)
-                                                  : links::BatchFingerprint::of(*own);
+      mark = mirrors ? links::BatchFingerprint::of(*own) : links::BatchFingerprint::of_import(*own);
     mark.epoch = base::kNoLeaderEpoch;
     const base::Offset first = std::max(mark.end - mark.span, terms.from);
     if (!own || first >= terms.upto) {
@@ -175,7 +168,7 @@ rt::Task<Pulled<Divergence>> find_divergence(client::Cluster* source, PullRef pu
     } else {
       const links::Batches fetched = CO_TRY(co_await source_batches(source, pull, first, 1));
       const record::BatchHeader& there = fetched.front().header();
-      search.take({.match = hold_against(*pull, *own, mark, there, terms, found),
+      search.take({.match = hold_against(*own, mark, there, terms, found),
                    .end = std::max(own->next_offset(), mirrors ? there.base_offset : *at)});
     }
   }
@@ -188,7 +181,11 @@ rt::Task<Pulled<>> stop_for_loss(client::Cluster* source, PullRef pull, storage:
   links::SourcePartitionInfo shown = pull->check.shown;
   const base::Offset own_end = log->end_offset();
   SearchTerms terms{.from = shown.start, .upto = shown.end, .trusts_thinned = false};
-  if (pull->context->kind != PullKind::kMirror) terms.origins = {pull->target.peer_origin()};
+  if (pull->context->kind != PullKind::kMirror) {
+    terms.origin = pull->target.peer_origin();
+    // Another region may have passed on what the source has written since its loss.
+    terms.upto = std::min(terms.upto, pull->last.end);
+  }
   const Pulled<Divergence> found = co_await find_divergence(source, pull, log, std::move(terms));
   const std::string looks =
       "The source has lost records that were copied. The link looks for them.";
@@ -220,32 +217,12 @@ rt::Task<Pulled<>> stop_for_loss(client::Cluster* source, PullRef pull, storage:
   co_return std::unexpected(stop);
 }
 
-// A writer that was restored has written some offsets twice, and nobody may have noticed. So the
-// merge goes back to a batch that both logs have. The stored checkpoint stays until the merge has
-// passed it, which makes the next leader search again.
-void go_back_to_common(Pull& pull, const storage::Log& log, base::Offset start,
-                       const Divergence& found) {
-  pull.presumed = pull.last.end;
-  // Without a common batch it would take again what retention has removed here.
-  const bool has_all = log.log_start_offset() == base::Offset(0);
-  pull.advance(found.common.value_or(
-      links::BatchFingerprint{.end = has_all || found.differs ? start : pull.presumed}));
-  pull.begin_proof();
-  if (!found.differs) return;
-  pull.context->log.write(
-      base::LogLevel::kWarn,
-      "link {link} merges {topic}-{partition} from offset {}, since its source has other "
-      "records there than were merged, as after a restore",
-      {pull.context->link.name, pull.target.source_name, pull.target.id.partition, pull.last.end});
-}
-
 links::ResumeStep step_for(const Pull& pull) {
   const bool mirrors = pull.context->kind == PullKind::kMirror && !pull.context->is_local();
   return links::next_step({.last = pull.last,
                            .shown = pull.check.shown,
                            .owed_from = pull.target.stored.note.owed_from,
                            .stop = pull.target.stored.note.stop,
-                           .presumes = pull.presumes(),
                            .uncompared = mirrors && !pull.check.compared && !pull.intended().stop});
 }
 
@@ -270,16 +247,12 @@ rt::Task<Pulled<>> resume_pull(client::Cluster* source, PullRef pull) {
   if (step == kJudgeGap) co_return std::unexpected(co_await meet_gap(source, pull, log));
   if (step == kFindLoss) co_return co_await stop_for_loss(source, pull, log);
   const SearchTerms terms{.from = std::max(pull->check.shown.start, note.owed_from),
-                          .upto = pull->last.end,
-                          .origins = pull->target.shared_origins};
+                          .upto = pull->last.end};
   const Divergence found = CO_TRY(co_await find_divergence(source, pull, log, terms));
   if (pull->last.end != terms.upto) co_return try_again();
-  if (step == kCompareRemains ? found.differs : found.lost)
-    co_return co_await stop_for_loss(source, pull, log);
+  if (found.differs) co_return co_await stop_for_loss(source, pull, log);
   pull->check.compared = true;
-  if (step == kCompareRemains) co_return co_await resume_pull(source, pull);
-  go_back_to_common(*pull, *log, terms.from, found);
-  co_return {};
+  co_return co_await resume_pull(source, pull);
 }
 
 }  // namespace
@@ -327,10 +300,6 @@ rt::Task<std::string> Puller::check_rollbacks(client::Channel* channel,
 }
 
 bool Puller::take_proof(Pull& pull, links::Batches& batches) {
-  if (pull.presumes()) {
-    begin_check(pull, std::nullopt);
-    return false;
-  }
   if (!pull.last.identifies()) return goes_on(pull, pull.go_on(Continuity::kUntested));
   if (batches.empty()) {
     // Else the response had no room for it.

@@ -5,11 +5,11 @@
 #include <map>
 #include <utility>
 
+#include "base/number_text.h"
 #include "base/result.h"
 #include "client/settings_admin.h"
 #include "config/memory_budget.h"
 #include "links/batches.h"
-#include "links/merge_history.h"
 #include "rt/sleep.h"
 
 namespace moldau::linker {
@@ -39,7 +39,8 @@ std::optional<base::TopicId> copied_id(const links::LocalTopic& topic,
 // Empty if both logs have some records as their own, which no origin tells apart from the others.
 std::vector<wire::ReadSourceResponse::Origin> origins_of(const links::LocalTopic& topic,
                                                          const std::string& cluster_id) {
-  if (!topic.stored().merge.fork_epochs.empty()) return {};
+  const links::MergeState& merge = topic.stored().merge;
+  if (!merge.fork_epochs.empty() || (merge.claimed && merge.shared_origins.empty())) return {};
   const base::ProducerId own = links::origin_id(cluster_id, topic.id());
   std::map<base::ProducerId, wire::ReadSourceResponse::Origin> origins;
   const auto lineage = links::PromotionHistory::of(topic.id(), topic.stored(), cluster_id);
@@ -55,11 +56,13 @@ std::vector<wire::ReadSourceResponse::Origin> origins_of(const links::LocalTopic
     origins[id] = {.id = id, .same_as = id, .cluster_id = peer.cluster_id, .link = peer.link};
   }
   for (const links::Peer& peer : peers) {
-    const std::vector<base::ProducerId> shared = links::shared_origins_of(topic, peer);
-    for (const base::ProducerId id : std::span(shared).subspan(1)) {
+    const auto shared = merge.shared_origins.find(peer.topic_id.to_string());
+    if (shared == merge.shared_origins.end()) continue;
+    for (const std::string& text : shared->second) {
+      const base::ProducerId id(base::parse_integer(text).value_or(0));
       if (origins[id].same_as == own) return {};
       origins[id].id = id;
-      origins[id].same_as = shared.front();
+      origins[id].same_as = links::origin_id(peer.cluster_id, peer.topic_id);
     }
   }
   std::vector<wire::ReadSourceResponse::Origin> all;

@@ -95,17 +95,8 @@ bool may_hold(std::int64_t bytes, const links::Batches& first, base::Offset end)
   const base::Offset from = first.front().header().base_offset;
   const base::Offset next = first.back().header().next_offset();
   double sampled = 0;
-  std::int64_t offsets = next - from;
-  for (const record::BatchView& batch : first) {
-    const record::BatchHeader& header = batch.header();
-    // A merge gets the source's imports without their records.
-    if (header.record_count == 0 && record::Origin::of(header)) {
-      offsets -= header.next_offset() - header.base_offset;
-    } else {
-      sampled += static_cast<double>(batch.stored().size());
-    }
-  }
-  if (offsets <= 0) return true;
+  const std::int64_t offsets = next - from;
+  for (const record::BatchView& batch : first) sampled += static_cast<double>(batch.size());
   const double rest =
       static_cast<double>(std::max(end, next) - from - offsets) / static_cast<double>(offsets);
   return sampled * (1 + kUnsampledGrowth * rest) >= static_cast<double>(bytes);

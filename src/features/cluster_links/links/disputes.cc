@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <vector>
 
 #include "base/assert.h"
@@ -10,12 +11,8 @@
 namespace moldau::links {
 namespace {
 
-base::Timestamp oldest_time_of(const Batches& batches) {
-  base::Timestamp oldest(INT64_MAX);
-  for (const record::BatchView& batch : batches) {
-    oldest = std::min(oldest, batch.header().max_timestamp);
-  }
-  return oldest;
+base::Offset origin_end_of(const record::BatchView& batch) {
+  return origin_of(batch.header(), {}).end;
 }
 
 }  // namespace
@@ -30,38 +27,52 @@ void note_disputes(TopicState& next, const LocalTopic& topic, std::string_view l
 
 // An import differs from its original only in what as_import() replaces.
 HeldBatches::Print HeldBatches::Print::of(const record::BatchView& batch) {
-  const base::Offset end = origin_of(batch.header(), {}).end;
-  return {.end = end,
-          .time = batch.header().max_timestamp,
-          .checksum = as_import(batch.stored(), {base::ProducerId(0), end}, end).header.crc};
-}
-
-bool HeldBatches::covers(const Batches& wanted) const {
-  ASSERT(!wanted.empty());
-  return wanted.front().header().next_offset() > from_ &&
-         wanted.back().header().next_offset() <= upto_ && oldest_time_of(wanted) >= since_;
-}
-
-base::Timestamp HeldBatches::begin(const Batches& wanted, base::Offset upto) {
-  ASSERT(!wanted.empty());
-  const base::Timestamp oldest = oldest_time_of(wanted);
-  // Times that go back could make it begin anew with each fetch.
-  since_ = oldest < since_ ? base::Timestamp(INT64_MIN) : oldest;
-  from_ = wanted.front().header().base_offset;
-  upto_ = std::max(upto, wanted.back().header().next_offset());
-  scanned_to_ = base::Offset(0);
-  prints_.clear();
-  return since_;
-}
-
-void HeldBatches::scan(const Batches& batches, base::Offset upto, const Batches& wanted) {
-  ASSERT(!wanted.empty());
-  for (const record::BatchView& batch : batches) {
-    const base::Offset end = origin_of(batch.header(), {}).end;
-    if (end > from_ && end <= upto_) prints_.insert(Print::of(batch));
+  const record::BatchHeader& header = batch.header();
+  Print print{.end = origin_end_of(batch), .span = header.last_offset_delta};
+  if (header.record_count > header.last_offset_delta) {
+    print.checksum = as_import(batch.stored(), {base::ProducerId(0), print.end}, {}).header.crc;
   }
-  while (prints_.size() > kHeldBatchesMax &&
-         prints_.rbegin()->end > wanted.back().header().next_offset()) {
+  return print;
+}
+
+void HeldBatches::look_for(const Batches& wanted, base::ProducerId origin) {
+  ASSERT(!wanted.empty());
+  const auto [lowest, highest] = std::ranges::minmax(wanted | std::views::transform(origin_end_of));
+  if (origin != origin_ || lowest < from_ || highest > upto_) *this = {};
+  origin_ = origin;
+  from_ = lowest;
+  wanted_upto_ = highest;
+  prints_.erase(prints_.begin(), prints_.lower_bound({.end = lowest}));
+}
+
+void HeldBatches::skip_to(base::Offset offset, base::Timestamp time) {
+  if (offset <= scanned_to_) return;
+  scanned_to_ = offset;
+  since_ = std::max(since_, time);
+}
+
+bool HeldBatches::rewind_for(const Batches& wanted) {
+  const auto may_be_skipped = [&](const record::BatchView& batch) {
+    return batch.header().max_timestamp < since_ && !has(batch);
+  };
+  if (std::ranges::none_of(wanted, may_be_skipped)) return false;
+  // All of the log, or times that go back could make it begin anew with each fetch.
+  since_ = base::Timestamp(INT64_MIN);
+  scanned_to_ = base::Offset(0);
+  return true;
+}
+
+void HeldBatches::scan(const Batches& batches, base::Offset upto, base::ProducerId own_origin) {
+  for (const record::BatchView& batch : batches) {
+    const record::BatchHeader& header = batch.header();
+    const record::Origin origin = origin_of(header, own_origin);
+    if (header.attributes.control() || header.record_count == 0 ||
+        (origin_ != base::kNoProducerId && origin.id != origin_)) {
+      continue;
+    }
+    if (origin.end >= from_ && origin.end <= upto_) prints_.insert(Print::of(batch));
+  }
+  while (prints_.size() > kHeldBatchesMax && prints_.rbegin()->end > wanted_upto_) {
     upto_ = prints_.rbegin()->end - 1;
     prints_.erase(std::prev(prints_.end()));
   }
@@ -69,7 +80,10 @@ void HeldBatches::scan(const Batches& batches, base::Offset upto, const Batches&
 }
 
 bool HeldBatches::has(const record::BatchView& batch) const {
-  return prints_.contains(Print::of(batch));
+  const Print print = Print::of(batch);
+  const auto first = prints_.lower_bound({.end = print.end, .span = print.span});
+  if (first == prints_.end() || first->end != print.end || first->span != print.span) return false;
+  return first->checksum < 0 || print.checksum < 0 || prints_.contains(print);
 }
 
 }  // namespace moldau::links

@@ -1,7 +1,7 @@
-// If the cluster that writes a topic has lost records and reused their offsets, copies of the topic
-// may have either the old or the new records there. Those offsets are called disputed. A link that
-// merges a topic without compaction cannot tell from such an offset whether it already has a batch,
-// so it searches the local log for the batch. The code does no I/O and runs on any loop.
+// A merge without compaction gets each batch by several links, so it has to know which batches the
+// local log has. A batch's origin and offset do not always tell: a link may have passed over a
+// range that another one still brings, and a cluster that has lost records reuses their offsets,
+// which are then called disputed. The code does no I/O and runs on any loop.
 #pragma once
 
 #include <cstddef>
@@ -24,42 +24,44 @@ inline constexpr std::size_t kHeldBatchesMax = 50'000;
 // offsets.
 void note_disputes(TopicState& next, const LocalTopic& topic, std::string_view link);
 
-// An index of the local log's batches that were first written at disputed offsets, which the source
-// has lost and may have reused. It covers both batches that local clients wrote and batches that a
-// link has merged from any cluster.
+// An index of the local log's batches of one origin. It moves along with a link's fetches, which
+// bring the origin's batches in about the order in which the log has them.
 class HeldBatches {
  public:
-  // Reports whether continuing the scan at scanned_to() will find every batch of `wanted` that the
-  // local log has. `wanted` are batches of the source in offset order, and there must be at least
-  // one.
-  [[nodiscard]] bool covers(const Batches& wanted) const;
-  // Clears the index, and sets it up for the source's batches from the first of `wanted` up to
-  // offset `upto`. Returns a timestamp; the caller must scan the local log from the first record at
-  // or after it.
-  [[nodiscard]] base::Timestamp begin(const Batches& wanted, base::Offset upto);
-  // Adds `batches` to the index. They are the local log's next committed batches, up to offset
-  // `upto`.
-  void scan(const Batches& batches, base::Offset upto, const Batches& wanted);
+  // Prepares the search for `wanted`, which must not be empty, and drops the entries below them.
+  // With base::kNoProducerId for `origin`, a batch of any origin counts.
+  void look_for(const Batches& wanted, base::ProducerId origin);
+  // Moves the scan on to `offset`. No batch before it may have the time `time` or a later one.
+  void skip_to(base::Offset offset, base::Timestamp time);
+  // Starts the scan again at the log's start, and returns true, if it has skipped a range in which
+  // a batch of `wanted` could be.
+  [[nodiscard]] bool rewind_for(const Batches& wanted);
+  // Adds `batches` to the index. They are the local log's next ones, up to offset `upto`.
+  void scan(const Batches& batches, base::Offset upto, base::ProducerId own_origin);
 
   [[nodiscard]] base::Offset scanned_to() const { return scanned_to_; }
   [[nodiscard]] bool has(const record::BatchView& batch) const;
 
  private:
   struct Print {
-    // The batch's end offset in the log to which it was first written.
+    // The batch's end offset in the log to which it was first written, and its last offset delta.
     base::Offset end;
-    base::Timestamp time;
-    std::uint32_t checksum = 0;
+    std::int32_t span = 0;
+    // -1 if a trim has taken the batch's first records before it was imported.
+    std::int64_t checksum = -1;
 
     [[nodiscard]] static Print of(const record::BatchView& batch);
     friend auto operator<=>(const Print&, const Print&) = default;
   };
 
-  // The index covers the batches with a timestamp of `since_` or later whose original end offset is
-  // above `from_` and at most `upto_`.
+  base::ProducerId origin_{-1};
+  // Below scanned_to(), the index has the batches with a timestamp of `since_` or later whose
+  // original end offset is at least `from_` and at most `upto_`.
   base::Timestamp since_{INT64_MIN};
-  base::Offset from_{0};
-  base::Offset upto_{0};
+  base::Offset from_{INT64_MAX};
+  base::Offset upto_{INT64_MAX};
+  // The highest end offset that is being looked for.
+  base::Offset wanted_upto_{0};
   base::Offset scanned_to_{0};
   std::set<Print> prints_;
 };

@@ -7,8 +7,7 @@
 #include "base/text.h"
 #include "config/lineage_settings.h"
 #include "links/checkpoints.h"
-#include "links/inheritance.h"
-#include "links/merge_history.h"
+#include "links/merge_members.h"
 #include "links/plan.h"
 #include "links/residency_plan.h"
 #include "links/succession.h"
@@ -31,6 +30,12 @@ Merged merge_kind_of(const SourceTopic& source) {
   return source.compacted() ? Merged::kAsTable : Merged::kAsUnion;
 }
 
+// What this topic has to know of the records that the source passes on.
+void take_past(TopicState& next, const SourceTopic& source) {
+  if (!next.merge.founder) next.merge.founder = source.state.merge.founder;
+  if (!source.compacted()) take_shared_ends(next, source);
+}
+
 // A new step, so that no manager goes on with what it knew of the former peers.
 Plan meet_peer(const Situation& situation, const LinkSpec& link, const LocalTopic& local,
                const SourceTopic& source) {
@@ -43,12 +48,8 @@ Plan meet_peer(const Situation& situation, const LinkSpec& link, const LocalTopi
   if (former != peers.end()) {
     peer.checkpoint = former->checkpoint;
     next.merge.peers.erase(former->link);
-  } else {
-    auto checkpoint = first_checkpoint(next, situation, link, local, source);
-    if (!checkpoint) return std::move(checkpoint.error());
-    peer.checkpoint = std::move(*checkpoint);
-    note_inherited(next, source, peer.checkpoint);
   }
+  take_past(next, source);
   next.merge.merged = merge_kind_of(source);
   next.merge.peers[link.name] = peer;
   next.merge.settled.clear();
@@ -59,7 +60,7 @@ Plan meet_peer(const Situation& situation, const LinkSpec& link, const LocalTopi
   return merge_goes_on(std::move(change));
 }
 
-// Without its peer the link pulls no more. If the source is promoted, they meet anew by lineage.
+// Without its peer the link pulls no more.
 Plan leave_own_mirror(const LinkSpec& link, const LocalTopic& local, const SourceTopic& source) {
   Plan plan{.state = wire::link_word::kRefused,
             .problem =
@@ -130,7 +131,7 @@ Plan note_progress(const Situation& situation, const LocalTopic& local, const So
     settlement.have_read(peer.checkpoint);
   }
   TopicState next = local.stored();
-  note_rejoin_floor(next, local, source);
+  take_past(next, source);
   Change change = local.change_to(next);
   if (!change.settings.empty()) return merge_goes_on(std::move(change));
   base::Timestamp& last = memory.checkpointed[peer.link];
@@ -256,6 +257,10 @@ Plan plan_merge(const Situation& situation, const LinkSpec& link, const SourceTo
   if (peer && peer->topic_id == source.id) {
     return note_progress(situation, local, source, std::move(*peer), memory);
   }
+  const std::optional<base::TopicId>& founder = local.stored().merge.founder;
+  const std::optional<base::TopicId>& other = source.state.merge.founder;
+  // Another link has come first since admit_source(), which refuses this one in the next round.
+  if (founder && other && *founder != *other) return {.state = wire::link_word::kStarting};
   return meet_peer(situation, link, local, source);
 }
 

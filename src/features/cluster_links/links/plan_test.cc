@@ -5,8 +5,6 @@
 
 #include "config/lineage_settings.h"
 #include "config/link_filling.h"
-#include "config/restored_merge.h"
-#include "links/batches.h"
 #include "links/description.h"
 #include "links/promotion_record.h"
 #include "links/settings_plan.h"
@@ -449,56 +447,6 @@ TEST_F(LinkPlan, AMirrorDoesNotFollowASourceThatLeadsBackToIt) {
   EXPECT_EQ(mirror().state, said::kStopped);
 }
 
-TEST_F(LinkPlan, AMergeTakesOfASuccessorWhatItLacksOfTheFormerWriter) {
-  const Peer former{
-      .link = "old", .cluster_id = "former", .topic_id = id_numbered(3), .checkpoint = {Offset(2)}};
-  put(key_of_peer(former), texts::print(former));
-  put(config::kLinkMergedKey, "true");
-  promote_source(former.topic_id, {Offset(7)});
-  const auto having = [&](std::int64_t end, bool committed) {
-    wire::ReportLinksResponse response;
-    response.partitions.push_back(
-        {.topic_id = local().id(),
-         .partition = base::PartitionIndex(0),
-         .leader_epoch = base::LeaderEpoch(3),
-         .imports = {{.origin = origin_id("former", former.topic_id).value(),
-                      .end = Offset(end),
-                      .committed = committed}}});
-    reports_ = {};
-    reports_.add(std::move(response));
-    return merge().changes;
-  };
-  EXPECT_TRUE(having(5, false).empty());
-  const auto checkpoint_in = [&](const Change& change) {
-    const auto found = std::ranges::find(change.settings, "moldau.link.peer.eu",
-                                         [](const auto& one) { return one.name; });
-    return found->value.value_or("").back();
-  };
-  EXPECT_EQ(checkpoint_in(having(9, true).at(0)), '7');
-  store(having(5, true).at(0));
-  EXPECT_EQ(local().peer("eu").value_or(Peer()).checkpoint, Offsets{Offset(5)});
-  EXPECT_EQ(local().peer("old").value_or(Peer()).checkpoint, Offsets{Offset(7)});
-}
-
-TEST_F(LinkPlan, AMergeRefusesARestoredTopicOnlyWhereRecordsWouldRepeat) {
-  const Peer former{.link = "old", .cluster_id = "lost", .topic_id = id_numbered(3)};
-  put(key_of_peer(former), texts::print(former));
-  set_at_source(kForkEpochKey, "4");
-  set_at_source(config::kRestoredIdsKey, id_numbered(4).to_string());
-  set_at_source(config::kRestoredPeersKey, former.topic_id.to_string());
-  EXPECT_EQ(merge().state, said::kMerging);
-  set_at_source(config::kRestoredIdsKey,
-                id_numbered(4).to_string() + "," + former.topic_id.to_string());
-  EXPECT_EQ(merge().state, said::kRefused);
-  source_.linked = {{std::string(kForkEpochKey), "4"}};
-  source_.state = {};
-  put(config::kRestoredPeersKey, source_.id.to_string());
-  EXPECT_EQ(merge().state, said::kRefused);
-  put(config::kRestoredPeersKey, std::nullopt);
-  link_.name = former.link;
-  EXPECT_EQ(merge().state, said::kRefused);
-}
-
 TEST_F(LinkPlan, AMirrorThatCannotGrowNorTakeAPolicyKeepsItsRecordsAndTakesTheRule) {
   make_mirror(LinkState::kMirror);
   put("cleanup.policy", "delete");
@@ -554,17 +502,9 @@ TEST_F(LinkPlan, ATableThatFailsBackGetsNoRetentionFromItsNewSource) {
   EXPECT_EQ(local().get("retention.ms"), "-1");
 }
 
-TEST_F(LinkPlan, AMergeRefusesAForkAPromotedTableAndAnotherKind) {
-  const Peer former{.link = "old", .cluster_id = "c", .topic_id = id_numbered(3)};
-  put(key_of_peer(former), texts::print(former));
-  source_.cluster_id = "c";
-  EXPECT_EQ(merge().state, said::kMerging);
-  set_at_source(kForkEpochKey, "4");
-  EXPECT_TRUE(merge().problem.contains("A fork"));
-  source_.linked.clear();
+TEST_F(LinkPlan, AMergeRefusesAnotherKind) {
   source_.settings = {{"cleanup.policy", "compact"}};
-  promote_source(former.topic_id, {Offset(7)});
-  EXPECT_TRUE(merge().problem.contains("promoted mirror of a merged table"));
+  EXPECT_EQ(merge().state, said::kMerging);
   put(config::kLinkMergedKey, "union");
   EXPECT_TRUE(merge().problem.contains("another cleanup.policy"));
 }

@@ -8,7 +8,6 @@
 #include "config/rack_settings.h"
 #include "links/epoch_plan.h"
 #include "links/former_table.h"
-#include "links/merge_history.h"
 #include "links/plan.h"
 #include "links/protection_plan.h"
 #include "links/settings_plan.h"
@@ -52,7 +51,6 @@ Change note_boundary(const Situation& situation, const LocalTopic& topic,
     if (auto tail = Tail::parse(reports[i]->tail))
       next.history.tails[std::to_string(i)] = std::move(*tail);
   }
-  note_imports(next, situation, topic, reports);
   Change change = topic.change_to(next);
   begin_epochs(change, situation, topic, ends);
   if (!cut) return change;

@@ -26,7 +26,6 @@ ResumeStep next_step(const ResumeFacts& facts) {
   if (found == Continuity::kLost) {
     return loss != nullptr && loss_stands(*loss, facts.last, shown) ? kStayStopped : kFindLoss;
   }
-  if (found == Continuity::kUntested && facts.presumes) return kTestPresumption;
   // A restore can repeat a leader epoch, so the epoch decides only when no batch speaks against it.
   const bool has_remains = shown.batch && shown.start < facts.last.end;
   return facts.uncompared && has_remains && !facts.stop ? kCompareRemains : kFetch;

@@ -14,9 +14,6 @@ struct ResumeFacts {
   base::Offset owed_from{0};
   // Why the link has stopped copying the partition, if it has, as stored in CopyNote::stop.
   std::optional<Stop> stop;
-  // True if the topic is merged (written in several clusters), and the link is about to resume at
-  // an offset that it only presumes: no batch that both logs have confirms it.
-  bool presumes = false;
   // True if the mirror has not been compared with the batches that the source's compaction has
   // left.
   bool uncompared = false;
@@ -33,7 +30,6 @@ enum class ResumeStep : std::uint8_t {
   // The remaining steps need more requests to the source.
   kJudgeGap,
   kCompareRemains,
-  kTestPresumption,
   kFindLoss,
 };
 

@@ -19,7 +19,7 @@ struct ResumeRow {
   bool shows_later_batch = false;
   std::optional<StopKind> stop;  // from offset 40
   std::int64_t owed_from = 0;
-  bool presumes = false;
+  bool bare = false;  // the link knows only an offset
   bool uncompared = true;
 };
 
@@ -31,9 +31,8 @@ ResumeFacts facts_of_row(const ResumeRow& row) {
                               .leader_epoch = base::LeaderEpoch(row.leader_epoch),
                               .epoch_end = Offset(row.epoch_end)},
                     .owed_from = Offset(row.owed_from),
-                    .presumes = row.presumes,
                     .uncompared = row.uncompared};
-  if (!row.presumes) facts.last.epoch = base::LeaderEpoch(4);
+  if (!row.bare) facts.last.epoch = base::LeaderEpoch(4);
   if (row.shows_later_batch) facts.shown.batch = record::BatchHeader{.base_offset = Offset(80)};
   if (row.stop) facts.stop = Stop{.kind = *row.stop, .from = {.end = Offset(40)}};
   return facts;
@@ -61,8 +60,8 @@ TEST(LinkResuming, EachStateOfTheSourceHasItsStep) {
       {.what = "its successor", .step = kFindLoss, .end = 50, .stop = kLostByOldLeader},
       {.what = "compacted", .step = kCompareRemains, .shows_later_batch = true},
       {.what = "and compared", .step = kFetch, .shows_later_batch = true, .uncompared = false},
-      {.what = "a bare offset", .step = kTestPresumption, .presumes = true},
-      {.what = "one beyond the end", .step = kFindLoss, .end = 50, .presumes = true},
+      {.what = "a bare offset", .step = kFetch, .bare = true},
+      {.what = "one beyond the end", .step = kFindLoss, .end = 50, .bare = true},
   };
   for (const ResumeRow& row : rows) EXPECT_EQ(next_step(facts_of_row(row)), row.step) << row.what;
 }

@@ -24,20 +24,6 @@ bool is_pulled_by(const LocalTopic& topic, std::string_view link) {
   return config::is_copying(topic.state()) && topic.link() == link;
 }
 
-// Of a merge with a promoted mirror; else empty.
-Offsets rejoin_floor_of(const LocalTopic& topic, std::string_view link) {
-  const std::optional<Peer> peer = topic.peer(link);
-  if (!peer) return {};
-  const Named<Offsets>& floors = topic.stored().merge.rejoin_floors;
-  const auto found = floors.find(peer->topic_id.to_string());
-  return found == floors.end() ? Offsets() : found->second;
-}
-
-// Where the link goes on after the command that ends the stop of a loss.
-BatchFingerprint rejoin_point(const Stop& stop, base::Offset floor) {
-  return is_loss(stop.kind) && stop.from.end < floor ? BatchFingerprint{.end = floor} : stop.from;
-}
-
 Change skip_gaps(const LocalTopic& topic, std::string_view link) {
   Change change = topic.change();
   for (const StoredNote& stored : notes_of(topic, link)) {
@@ -53,14 +39,12 @@ Change skip_gaps(const LocalTopic& topic, std::string_view link) {
 std::expected<Change, std::string> rejoin_source(const LocalTopic& topic, std::string_view link) {
   const bool merges = topic.state() == config::LinkState::kOpen;
   Change change = topic.change();
-  const Offsets floor = rejoin_floor_of(topic, link);
   Offsets boundary;
   Offsets shown;
   for (const StoredNote& stored : notes_of(topic, link)) {
     const std::optional<Stop>& stop = stored.note.stop;
     const bool lost = stop && is_loss(stop->kind);
-    const BatchFingerprint from = lost ? rejoin_point(*stop, offset_at(floor, boundary.size()))
-                                       : BatchFingerprint{.end = kBeyondAnyLog};
+    const BatchFingerprint from = lost ? stop->from : BatchFingerprint{.end = kBeyondAnyLog};
     boundary.push_back(from.end);
     // Without a common batch or epochs it is merely where the source's log begins.
     const bool proved = lost && (from.identifies() || !stored.note.epochs.empty());
@@ -190,7 +174,6 @@ std::string stop_text(const Stop& stop, std::string_view link, bool merges) {
 void describe_stops(wire::DescribeLinksResponse::Topic& told, const LocalTopic& topic,
                     std::string_view link) {
   const bool pulled = is_pulled_by(topic, link);
-  const Offsets floor = rejoin_floor_of(topic, link);
   std::int32_t number = 0;
   for (const StoredNote& stored : notes_of(topic, link)) {
     const base::PartitionIndex partition(number++);
@@ -207,9 +190,8 @@ void describe_stops(wire::DescribeLinksResponse::Topic& told, const LocalTopic& 
     told.earlier_skips += std::min<std::int64_t>(stored.note.earlier_skips, INT32_MAX);
     told.earlier_skipped_offsets +=
         std::min(stored.note.earlier_skipped_offsets, kBeyondAnyLog.value());
-    std::optional<Stop> stop = stored.note.stop;
+    const std::optional<Stop>& stop = stored.note.stop;
     if (!stop || !pulled) continue;
-    stop->from = rejoin_point(*stop, offset_at(floor, static_cast<std::size_t>(partition.value())));
     told.stops.push_back({.partition = partition,
                           .kind = std::string(stop_word(stop->kind)),
                           .from_offset = stop->from.end,

@@ -287,47 +287,6 @@ TEST_F(LinkStops, ATableThatRejoinsWithoutACommonBatchSavesAll) {
   EXPECT_EQ(local().get(config::kLinkEndsKey), "0,10");
 }
 
-TEST_F(LinkStops, AMergeRejoinsAPromotedMirrorBehindWhatItHadFromTheFormerWriter) {
-  const Peer former{.link = "lost",
-                    .cluster_id = "l",
-                    .topic_id = base::TopicId(base::Uuid{.msb = 8, .lsb = 3}),
-                    .checkpoint = {Offset(27), Offset(27)}};
-  put(key_of_peer(former), texts::print(former));
-  const PromotionHistory mirror(Term{.id = former.topic_id.to_string()});
-  const auto promoted_at = [&](std::int64_t first, std::int64_t second) {
-    return mirror.followed_by(
-        {.id = source_.to_string() + "/3", .starts = {Offset(first), Offset(second)}});
-  };
-  const auto round = [&](const PromotionHistory& lineage) {
-    SourceTopic source{.name = base::TopicName("bets"), .id = source_, .cluster_id = "c"};
-    lineage.store(source.state);
-    wire::ReportLinksResponse response;
-    for (const int index : {0, 1}) {
-      response.partitions.push_back({.topic_id = id_,
-                                     .partition = base::PartitionIndex(index),
-                                     .leader_epoch = base::LeaderEpoch(0),
-                                     .step = local().step()});
-    }
-    Reports reports;
-    reports.add(std::move(response));
-    MergeMemory memory;
-    const Plan plan =
-        plan_merge({.image = &delta_.image(), .reports = &reports}, {.name = "eu"}, source, memory);
-    for (const Change& change : plan.changes) store(change);
-  };
-  const auto rejoins_at = [&](const PromotionHistory& lineage, std::int64_t found) {
-    for (const std::size_t i : {0U, 1U})
-      keep(i, {.stop = stop_between(StopKind::kLost, found, 60)});
-    round(lineage);
-    EXPECT_EQ(command(true), "");
-    return std::pair(note(0).rejoined.from.end.value(), note(1).rejoined.from.end.value());
-  };
-  round(promoted_at(30, 30));
-  EXPECT_EQ(rejoins_at(promoted_at(35, 20), 5), std::pair(27L, 20L));
-  EXPECT_EQ(rejoins_at(promoted_at(35, 20), 29), std::pair(29L, 29L));
-  EXPECT_EQ(rejoins_at(mirror, 5), std::pair(5L, 5L)) << "it may yet be promoted at offset 5";
-}
-
 TEST_F(LinkStops, OnlySkipsOutliveFailingBack) {
   make_mirror();
   const std::vector<Skip> skips = {{.from = Offset(1), .to = Offset(5)}};

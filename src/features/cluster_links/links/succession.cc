@@ -89,7 +89,6 @@ void take_promotion_history(TopicState& next, const Situation& situation, const 
     next.history.forked_at = source.state.history.forked_at;
   if (next.conflicts_of.empty()) next.conflicts_of = source.state.conflicts_of;
   take_disputes(next, source.state);
-  next.merge.imported = source.state.merge.imported;
 }
 
 void note_new_term(TopicState& next, const Situation& situation, const LocalTopic& topic) {

@@ -63,7 +63,7 @@ TEST(LinkStateTexts, EachPhaseAndFieldHasItsFrozenText) {
   expect_same_texts({{"merged", "true"}, {"peer.a", "c;@;"}, {"peer.b", "d;@;1,2"}});
   expect_same_texts({{"merged", "table"}, {"settled", "1"}, {"reader.c", "merge;l;eu"}});
   expect_same_texts({{"merged", "union"}, {"lineage.claimed", "1|5:|6:1,2"}, {"rule.l", "eu,uk"}});
-  expect_same_texts({{"copy.inherited.x", "@;4"}, {"copy.floor.x", "3"}, {"copy.began", "7,0"}});
+  expect_same_texts({{"founder", "@"}, {"copy.began", "7,0"}});
   expect_same_texts({{"restored.ids", "@,@"}, {"restored.peers", "@"}, {"conflicts.of", "t"}});
 }
 

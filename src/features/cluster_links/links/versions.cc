@@ -1,6 +1,7 @@
 // Scans a merged table's log for versions, and judges imports by them.
 #include "links/versions.h"
 
+#include <algorithm>
 #include <array>
 #include <optional>
 #include <utility>
@@ -110,21 +111,33 @@ Version version_of(const record::BatchHeader& header, base::ProducerId holder) {
 }
 
 std::expected<Judged, std::string> take_all(const Batches& batches, const ImportParameters& terms,
-                                            base::Offset imported,
+                                            std::map<base::ProducerId, base::Offset> reached,
                                             record::CodecContexts& contexts) {
   Judged judged;
   base::Offset offset = terms.offset;
+  const auto add = [&](record::StoredBatch batch, const record::Origin& origin) {
+    judged.winners.push_back(as_import(std::move(batch), origin, offset));
+    offset = judged.winners.back().header.next_offset();
+  };
   for (const record::BatchView& batch : batches) {
-    const record::BatchHeader& header = batch.header();
-    if (record::Origin::of(header) || header.next_offset() <= imported) continue;
-    if (header.base_offset < terms.from) {
+    const record::Origin origin = origin_of(batch.header(), terms.peer_origin);
+    base::Offset& highest = reached[origin.id];
+    const bool late = origin.end <= highest;
+    highest = std::max(highest, origin.end);
+    const auto add_empty = [&] {
+      record::StoredBatch empty = record::empty_batch(batch.header());
+      empty.header.last_offset_delta = 0;
+      add(std::move(empty), {origin.id, highest});
+    };
+    if (late) add_empty();
+    if (batch.header().base_offset < terms.from) {
       FromOffset choice(terms.from);
       TRY(add_chosen(batch, choice, terms, offset, judged, contexts));
-      continue;
+    } else {
+      add(batch.stored(), origin);
     }
-    judged.winners.push_back(
-        as_import(batch.stored(), origin_of(header, terms.peer_origin), offset));
-    offset = judged.winners.back().header.next_offset();
+    // Those bits are the producer's epoch, and a new epoch discards the earlier batches.
+    if (origin.end.value() >> 31 != highest.value() >> 31) add_empty();
   }
   return judged;
 }
@@ -137,8 +150,8 @@ class VersionWindow::Choice final : public record::RecordChoice {
       : window_(&window), version_(version), from_(from), past_(past) {}
 
   bool keep(const record::RecordView& record) override {
-    if (!record.key || record.offset < from_) return false;
-    const base::Hash128 key = base::sip_hash(window_->secret_, *record.key);
+    if (record.offset < from_) return false;
+    const base::Hash128 key = window_->key_of(record, version_);
     if (window_->find(key) < version_) {
       won.push_back(key);
       return true;
@@ -157,6 +170,13 @@ class VersionWindow::Choice final : public record::RecordChoice {
   base::Offset from_;
   const CompactedPast* past_;
 };
+
+base::Hash128 VersionWindow::key_of(const record::RecordView& record,
+                                    const Version& version) const {
+  if (record.key) return base::sip_hash(secret_, *record.key);
+  const std::array parts = {version.time.value(), version.origin.value(), version.end.value()};
+  return base::sip_hash(secret_, std::as_bytes(std::span(parts)));
+}
 
 Version VersionWindow::find(const base::Hash128& key) const {
   const auto known = versions_.find(key);
@@ -191,14 +211,14 @@ bool VersionWindow::is_conflict(const base::Hash128& key, const Version& loser,
 
 template <class Visit>
 std::expected<void, std::string> VersionWindow::for_each_key(const record::BatchView& batch,
-                                                             Visit visit) {
+                                                             const Version& version, Visit visit) {
   auto reader = record::OutlineReader::open(batch, contexts_, record::OutlineReader::Keys::kWanted);
   if (!reader) return unreadable_batch(batch);
   for (record::RecordView record;;) {
     const auto more = reader->next(record);
     if (!more) return unreadable_batch(batch);
     if (!*more) return {};
-    if (record.key) visit(base::sip_hash(secret_, *record.key));
+    visit(key_of(record, version));
   }
 }
 
@@ -225,7 +245,7 @@ std::expected<void, std::string> VersionWindow::narrow_to(const Batches& imports
   const auto keep = [&](const base::Hash128& place) { wanted[place] = find(place); };
   for (const record::BatchView& batch : imports) {
     const Version version = version_of(batch.header(), peer_origin);
-    TRY(for_each_key(batch, [&](const base::Hash128& key) {
+    TRY(for_each_key(batch, version, [&](const base::Hash128& key) {
       keep(key);
       if (!keeps_history_) return;
       keep(place_of(key, version));
@@ -242,7 +262,7 @@ std::expected<void, std::string> VersionWindow::scan(const Batches& batches, bas
   own_origin_ = own_origin;
   for (const record::BatchView& batch : batches) {
     const Version version = version_of(batch.header(), own_origin);
-    TRY(for_each_key(batch, [&](const base::Hash128& key) { overwrite(key, version); }));
+    TRY(for_each_key(batch, version, [&](const base::Hash128& key) { overwrite(key, version); }));
   }
   scanned_to_ = upto;
   return {};

@@ -16,6 +16,7 @@
 #include <compare>
 #include <cstddef>
 #include <expected>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,7 @@
 #include "base/time.h"
 #include "links/batches.h"
 #include "record/compression.h"
+#include "record/reader.h"
 
 namespace moldau::links {
 
@@ -76,13 +78,12 @@ struct Judged {
   std::vector<record::StoredBatch> losers;
 };
 
-// Selects the batches to append from another region's log (the peer), for a merged topic without
-// compaction. These are all batches that the peer's own clients wrote and that end after the peer's
-// offset `imported`.
-[[nodiscard]] std::expected<Judged, std::string> take_all(const Batches& batches,
-                                                          const ImportParameters& terms,
-                                                          base::Offset imported,
-                                                          record::CodecContexts& contexts);
+// Returns the batches as a merged topic without compaction appends them. `reached` has for each of
+// their origins the highest end offset that the log has had. A batch that ends no higher is late.
+// It gets an empty batch with that offset in front, so that the log's producer state keeps it.
+[[nodiscard]] std::expected<Judged, std::string> take_all(
+    const Batches& batches, const ImportParameters& terms,
+    std::map<base::ProducerId, base::Offset> reached, record::CodecContexts& contexts);
 
 class VersionWindow {
  public:
@@ -125,7 +126,10 @@ class VersionWindow {
 
   template <class Visit>
   [[nodiscard]] std::expected<void, std::string> for_each_key(const record::BatchView& batch,
-                                                              Visit visit);
+                                                              const Version& version, Visit visit);
+  // The records of a batch that have no key share one of their own, so that they arrive once.
+  [[nodiscard]] base::Hash128 key_of(const record::RecordView& record,
+                                     const Version& version) const;
   [[nodiscard]] Version find(const base::Hash128& key) const;
   // Where `versions_` has a key's overwritten version. All local writes of a key share one place.
   [[nodiscard]] base::Hash128 place_of(const base::Hash128& key, const Version& version) const;

@@ -95,6 +95,23 @@ TEST(LinkVersions, TheLaterWriteWinsKeyByKeyAndNothingComesBack) {
   EXPECT_TRUE(us.log.back().check_crc());
 }
 
+TEST(LinkVersions, RecordsWithoutAKeyArriveOnce) {
+  TableReplica eu{origin_id("eu", {})};
+  TableReplica us{origin_id("us", {})};
+  TableReplica asia{origin_id("asia", {})};
+  record::CodecContexts contexts;
+  for (int i = 0; i < 2; ++i) {
+    record::BatchBuilder builder({.base_offset = eu.end()});
+    EXPECT_TRUE(builder.add({.timestamp = base::Timestamp(1), .value = base::as_bytes("v")}));
+    eu.log.push_back(viewed(*builder.finish(contexts)));
+  }
+  us.import_from(eu);
+  asia.import_from(us);
+  EXPECT_EQ(asia.import_from(eu, true), Contents());
+  eu.import_from(asia);
+  for (const TableReplica* one : {&eu, &us, &asia}) EXPECT_EQ(one->log.size(), 2U);
+}
+
 class LinkConflicts : public ::testing::TestWithParam<bool> {
  protected:
   Contents conflicts_in_asia(const CompactedPast& past = {}) {

@@ -7,6 +7,7 @@
 #include "link_state/promotion_history.h"
 #include "links/epoch_plan.h"
 #include "links/former_table.h"
+#include "links/merge_members.h"
 #include "links/plan.h"
 #include "links/stops.h"
 #include "links/succession.h"
@@ -23,7 +24,12 @@ Reader reader_of(const Visitor& visitor) {
   return {visitor.reader.merges, visitor.reader.link, visitor.reader.region};
 }
 
-VisitPlanned note_reader(const LocalTopic& topic, bool compacted, const Visitor& visitor) {
+bool is_new_founder(const LocalTopic& topic, const wire::VisitSourceRequest::Topic& asked) {
+  return !asked.founder.is_zero() && !topic.stored().merge.founder;
+}
+
+VisitPlanned note_reader(const LocalTopic& topic, bool compacted, const Visitor& visitor,
+                         const wire::VisitSourceRequest::Topic& asked) {
   const config::LinkReader& reader = visitor.reader;
   TopicState next = topic.stored();
   if (!next.unreadable.empty()) return std::unexpected(unreadable_at_source(next, topic.name()));
@@ -47,7 +53,14 @@ VisitPlanned note_reader(const LocalTopic& topic, bool compacted, const Visitor&
         "The source does not merge this table yet, and the link's principal lacks AlterConfigs on "
         "it there. Create the link in the other direction too.");
   }
+  if (compacted && !topic.stored().readers.contains(reader.cluster_id) &&
+      has_dropped_peer(topic, asked.copy_id)) {
+    return std::unexpected(
+        "The source has forgotten this region, and keeps no tombstones for it, so deleted keys "
+        "could stay here. Replace this topic with an empty one, which the other regions fill.");
+  }
   ++next.step;
+  if (is_new_founder(topic, asked)) next.merge.founder = asked.founder;
   if (compacted && !topic.merged()) next.merge.merged = Merged::kAsTable;
   next.merge.settled.clear();
   return topic.change_to(next);
@@ -138,8 +151,8 @@ VisitPlanned plan_visit(const LocalTopic& topic, bool compacted, const Visitor& 
   const Named<Reader>& readers = topic.stored().readers;
   const auto known = readers.find(reader.cluster_id);
   if (known == readers.end() || known->second != reader_of(visitor) ||
-      (reader.merges && compacted && !topic.merged())) {
-    return note_reader(topic, compacted, visitor);
+      (reader.merges && compacted && (!topic.merged() || is_new_founder(topic, asked)))) {
+    return note_reader(topic, compacted, visitor, asked);
   }
   if (compacted && !reader.merges) {
     if (std::optional<Change> mark = mark_compaction_by_default(topic)) return mark;
