@@ -32,6 +32,9 @@ class TopicModel:
         # By region: the number of each record that its log has ever shown, by partition and offset.
         self.logs = collections.defaultdict(dict)
         self.trimmed = collections.Counter()  # the log start offset, by region and partition
+        # The numbers of records that some region has deleted, and of those that a rebuilt one
+        # could get from no other.
+        self.deleted, self.gone = set(), collections.defaultdict(set)
 
     def look(self, region):
         # A read fails if retention overtakes it.
@@ -43,20 +46,36 @@ class TopicModel:
     def log_of(self, region):
         return [self.writes[number] for _, number in sorted(self.logs[region].items())]
 
-    def written_in(self, region, span):
-        """The numbers of the region's own records in a range that `link describe` shows."""
+    def numbers_in(self, region, span):
+        """Of the records in a range of the region's log that `link describe` shows."""
         return {number for (partition, offset), number in self.logs[region].items()
-                if partition == span["partition"] and self.writes[number].region == region
+                if partition == span["partition"]
                 and span["first_offset"] <= offset <= span["last_offset"]}
+
+    def trim(self, region, partition, start):
+        self.trimmed[region, partition] = start
+        self.deleted |= self.numbers_in(
+            region, {"partition": partition, "first_offset": 0, "last_offset": start - 1})
+
+    def rebuild(self, region):
+        """Its topic is empty, and owes the records that no region has trimmed."""
+        self.logs[region].clear()
+        self.gone[region] |= self.deleted
+        for partition in range(PARTITIONS):
+            self.trimmed[region, partition] = 0
 
     def check_union(self, region, skipped):
         """Call it after a look at a region that has caught up. `skipped`: numbers of records."""
-        last = collections.Counter()
+        last, seen = collections.Counter(), set()
         for write in self.log_of(region):
             place = write.region, write.partition
-            expect(last[place] < write.number, f"{self.name} in {region} repeats or moves {write}")
-            last[place] = write.number
-        excused = skipped | set(self.logs[region].values())
+            expect(write.number not in seen, f"{self.name} in {region} repeats {write}")
+            # Only a record that one way has lacked may come late, by another.
+            expect(last[place] < write.number or write.number in self.deleted or self.retention,
+                   f"{self.name} in {region} moves {write}")
+            last[place] = max(last[place], write.number)
+            seen.add(write.number)
+        excused = skipped | seen | self.gone[region]
         for write in self.writes.values():
             has_expired = self.retention and write.began + self.retention < time.time()
             expect(has_expired or write.number in excused,

@@ -1,5 +1,5 @@
-"""Three regions merge four topics through random outages and deletions, and are held against a
-model of regions that had none (merge_model.py). A seed repeats the steps, but not their timing."""
+"""Three regions merge four topics through random outages, deletions and losses, and are held
+against a model (merge_model.py). A seed repeats the steps, but not their timing."""
 
 import collections
 import contextlib
@@ -23,7 +23,12 @@ EAGER = {"log.retention.check.interval.ms": 300, "log.initial.task.delay.ms": 0,
          "log.cleaner.backoff.ms": 300, "moldau.cores": 1}
 KEYS = 12
 STEPS = {"write": 20, "pause": 6, "isolate": 6, "resume": 8, "stop": 4, "start": 6, "outage": 4,
-         "blackout": 1, "restart": 4, "trim": 4, "verify": 4, "settle": 2, "create_again": 1}
+         "blackout": 1, "restart": 4, "trim": 4, "verify": 4, "settle": 2, "create_again": 1,
+         "lose": 4}
+
+
+def create_in(region, topic):
+    region.create_topic(topic, PARTITIONS, *(f"--config={each}" for each in TOPICS[topic]))
 
 
 class Twin:
@@ -31,6 +36,7 @@ class Twin:
         self.rng, self.regions, self.journal = rng, regions, journal
         self.pairs = list(itertools.permutations(regions, 2))
         self.keeps_conflicts = rng.random() < 0.75
+        self.options = ["--conflicts"] * self.keeps_conflicts
         self.numbers = itertools.count(1)
         self.models, self.down, self.paused = {}, [], []
         self.counts = collections.Counter()
@@ -44,7 +50,7 @@ class Twin:
     def run(self, steps):
         for topic in TOPICS:
             self.create(topic)
-        merge_all(self.regions, "|".join(TOPICS), *["--conflicts"] * self.keeps_conflicts)
+        merge_all(self.regions, "|".join(TOPICS), *self.options)
         wait_until_merged(self.regions, *TOPICS)
         for step in self.rng.choices(list(STEPS), list(STEPS.values()), k=steps):
             self.say(step)
@@ -54,7 +60,7 @@ class Twin:
     def create(self, topic):
         self.models[topic] = TopicModel(topic, RETENTION_SECONDS if topic == "moves" else None)
         for region in self.regions:
-            region.create_topic(topic, PARTITIONS, *(f"--config={each}" for each in TOPICS[topic]))
+            create_in(region, topic)
 
     def produce(self, region, topic, keys, deletes=()):
         model, lines = self.models[topic], []
@@ -73,8 +79,8 @@ class Twin:
         if topic == "moves":
             model.look(region)
 
-    def write(self):
-        region = self.rng.choice(self.up())
+    def write(self, region=None):
+        region = region or self.rng.choice(self.up())
         for topic in TOPICS:
             keys = self.rng.sample(range(KEYS), self.rng.randint(1, 5))
             deletes = [key for key in keys if topic in TABLES and self.rng.random() < 0.2]
@@ -164,8 +170,8 @@ class Twin:
         model = self.models[topic]
         offsets = [each["offset"] for each in model.look(region) if each["partition"] == partition]
         if offsets:
-            start = model.trimmed[region.name, partition] = offsets[
-                int((len(offsets) - 1) * share)] + 1
+            start = offsets[int((len(offsets) - 1) * share)] + 1
+            model.trim(region.name, partition, start)
             self.say(" ", region.name, topic, partition, "before", start)
             region.run("topic", "trim", topic, "-p", partition, "--before", start, "--execute")
 
@@ -179,6 +185,49 @@ class Twin:
         self.create(topic)
         wait_until_merged(self.regions, topic)
 
+    def lose(self):
+        """Its last records reach one of the others. Empty topics replace it, as the manual says."""
+        self.settle()
+        lost, has, lacks = self.rng.sample(self.regions, 3)
+        self.say(" ", lost.name, "has reached", has.name)
+        self.pause((lacks, lost))
+        self.write(lost)
+        has.wait("the last records", lambda: self.has_caught_up(has, lost))
+        for node in lost:
+            node.kill()
+            node.erase()
+        lacks.wait("they are passed on", lambda: self.has_caught_up(lacks, has))
+        for topic in UNIONS:
+            self.models[topic].look(lacks)
+            self.models[topic].check_union(lacks.name, self.skipped_by(lacks, topic))
+        for model in self.models.values():
+            model.rebuild(lost.name)
+        # Its conflicts are lost with it, and it would find the others' again.
+        self.keeps_conflicts = False
+        lost.format()
+        lost.start()
+        for topic in TOPICS:
+            create_in(lost, topic)
+        for source in (has, lacks):
+            lost.link_from(source, "|".join(TOPICS), *self.options, mode="merge")
+        self.resume()
+        self.await_new_sources(lost)
+        self.counts["regions rebuilt"] += 1
+        self.settle()
+
+    def await_new_sources(self, rebuilt):
+        """Until the links have left the former topics, whose lag they show meanwhile."""
+        for topic in TABLES:
+            rebuilt.wait_for_state(self.other_than(rebuilt)[0].name, topic, "merging")
+        self.write(rebuilt)
+        newest = max(self.models["chat"].writes)
+        for region in self.other_than(rebuilt):
+            region.wait("a new record", lambda region=region: newest in map(
+                number_of, self.models["chat"].look(region)))
+
+    def other_than(self, region):
+        return [each for each in self.regions if each is not region]
+
     def has_caught_up(self, here, there):
         """Skips the gaps that a link may stop at."""
         topics = {each["name"]: each for each in here.link(there.name)["topics"]}
@@ -187,7 +236,8 @@ class Twin:
                 self.say(" ", here.name, "from", there.name, topic, stop)
                 if topic in UNIONS:
                     model.look(there)
-                own = model.written_in(there.name, stop)
+                own = [each for each in model.numbers_in(there.name, stop)
+                       if model.writes[each].region == there.name]
                 is_trim = model.trimmed[there.name, stop["partition"]] > stop["first_offset"]
                 # A link cannot see that a deleted range had only the source's copies.
                 expect(stop["kind"] == "gap" and (is_trim or not own),
@@ -200,10 +250,13 @@ class Twin:
                    for topic in TOPICS)
 
     def skipped_by(self, here, topic):
-        return {number for there in self.regions if there is not here
-                for each in here.link(there.name)["topics"] if each["name"] == topic
-                for span in each["skipped"]
-                for number in self.models[topic].written_in(there.name, span)}
+        """Also what its links have listed before their sources were rebuilt."""
+        model = self.models[topic]
+        model.gone[here.name] |= {
+            number for there in self.other_than(here)
+            for each in here.link(there.name)["topics"] if each["name"] == topic
+            for span in each["skipped"] for number in model.numbers_in(there.name, span)}
+        return model.gone[here.name]
 
     def settle(self):
         while self.down:
@@ -249,7 +302,7 @@ class Twin:
             self.check_verdicts(here, there)
 
     def check_verdicts(self, here, there, results=None):
-        """A difference has to be true, and to come from a skipped gap or a region that is down."""
+        """A difference has to be true, and to come from a trim, a gap or a region that is down."""
         told = json.loads(here.run("link", "verify", there.name, "--json", status=None).stdout)
         for each in told["topics"]:
             topic, said = each["name"], f"verify of {there.name} in {here.name}: {each}"
@@ -259,6 +312,7 @@ class Twin:
                 continue
             expect(topic in UNIONS, said)
             model = self.models[topic]
+            expect(each["missing"] or model.deleted or model.retention, said)
             for missing in each["missing"]:
                 lacks, has = (here, there) if missing["missing_at"] == "here" else (there, here)
                 model.look(has)
@@ -266,7 +320,8 @@ class Twin:
                 if number is None and model.retention:
                     continue
                 (origin,) = [one for one in self.regions if one.name == model.writes[number].region]
-                expect(missing["origin"] == origin.id, said)
+                # Links name only the origins that they merge from now.
+                expect(missing["origin"] == origin.id or self.counts["regions rebuilt"], said)
                 if results:
                     expect(number in self.skipped_by(lacks, topic), said)
 

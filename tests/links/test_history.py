@@ -1,7 +1,7 @@
-"""A link takes no record twice, and nothing old, from a cluster that has gone back or forked."""
+"""A link takes no record twice, and nothing old, from a cluster that has gone back."""
 
 from tests.lib.harness import expect, guards
-from tests.lib.regions import Region, merge_all, numbered, wait_until_merged
+from tests.lib.regions import Region, numbered
 from tests.links.test_continuity import EAGER, KEYED, back_up, earliest, names, restart, restore
 from tests.links.test_producers import NONE, Producer, same
 from tests.links.test_standby import Guarded, pass_marker
@@ -40,66 +40,6 @@ def test_a_source_that_has_gone_back_revives_no_user_password_or_acl(folder):
                      lambda: not standby.link("main")["copy"]["users"]["problem"])
         # The link may have looked between the requests that set the two mechanisms.
         standby.wait("the later password is copied", lambda: standby.admits("ann", "newer"))
-
-
-@guards("links")
-def test_forks_of_one_history_are_not_merged(folder):
-    with Region(folder, "eu") as eu, Region(folder, "us") as us:
-        for region in (eu, us):
-            for topic in ("bets", "own"):
-                region.create_topic(topic, 1)
-                region.write(topic, [region.name])
-        merge_all((eu, us), "bets.*")
-        wait_until_merged((eu, us), "bets")
-        for region in (eu, us):
-            region.run("topic", "fork", "bets", "bets-2")
-            region.run("topic", "fork", "own", "bets-3")
-        for region, other in ((eu, "us"), (us, "eu")):
-            ends_with(region, "bets-3", other, [region.name])
-            ends_with(region, "bets-2", other, [region.name])
-            region.wait_for_state(other, "bets-2", "refused", "A fork")
-
-
-@guards("links", "link-source")
-def test_a_merge_takes_from_a_standby_only_the_lost_records_that_it_lacks(folder):
-    with Region(folder, "eu") as eu, Region(folder, "uk") as uk, Region(folder, "us") as us:
-        for region in (eu, uk):
-            region.create_topic("t", 1)
-        eu.write("t", ["kept"])
-        back_up(eu)
-        eu.write("t", ["merged"])
-        uk.link_from(eu, "t", mode="merge")
-        uk.wait_for_no_lag("eu", "t")
-        uk.run("link", "delete", "eu")
-        eu.write("t", ["mirrored"])
-        us.link_from(eu, "t")
-        us.wait_for_no_lag("eu", "t")
-        restore(eu)
-        us.wait("the stop is stored", lambda: us.link("eu")["topics"][0]["stops"])
-        us.run("link", "failover", "eu")
-        us.write("t", ["later"])
-        uk.link_from(us, "t", mode="merge")
-        ends_with(uk, "t", "later", ["kept", "merged", "mirrored"])
-
-
-@guards("links", "one-writer")
-def test_a_writer_does_not_become_the_mirror_of_a_region_that_merges_it(folder):
-    with Region(folder, "eu") as eu, Region(folder, "uk") as uk:
-        eu.create_topic("t", 1)
-        eu.write("t", ["first"])
-        uk.link_from(eu, "t")
-        uk.wait_for_no_lag("eu", "t")
-        uk.run("link", "delete", "eu")
-        uk.run("link", "failover", "eu")
-        uk.write("t", ["own"])
-        uk.link_from(eu, "t", mode="merge")
-        uk.wait_for_no_lag("eu", "t")
-        eu.link_from(uk, "t")
-        eu.wait_for_state("uk", "t", "refused", f"moldau link forget {uk.id}")
-        uk.run("link", "delete", "eu")
-        eu.run("link", "forget", uk.id, "--topic", "t")
-        uk.write("t", ["later"])
-        ends_with(eu, "t", "later", ["first", "own"])
 
 
 @guards("link-source")
@@ -148,27 +88,6 @@ def test_a_deleted_topic_does_not_return_through_an_earlier_writer(folder):
         eu.run("link", "resume", "uk")
         eu.wait_for_state("uk", "t", "refused", "moldau link undelete uk --topic t")
         expect(not eu.query("topic", "list"), "the topic is back")
-
-
-@guards("link-source")
-def test_a_promoted_standby_that_merges_its_source_notices_a_restore(folder):
-    with Region(folder, "eu") as eu, Region(folder, "us") as us:
-        eu.create_topic("t", 1)
-        eu.write("t", ["kept"])
-        back_up(eu)
-        eu.write("t", ["mirrored"])
-        us.link_from(eu, "t")
-        us.wait_for_no_lag("eu", "t")
-        us.run("link", "delete", "eu")
-        us.run("link", "failover", "eu")
-        restore(eu)
-        for value in "reused", "later":
-            eu.write("t", [value])
-        us.link_from(eu, "t", mode="merge")
-        us.wait("it stops or goes on", lambda: "later" in us.values("t") or any(
-            each["stops"] for each in us.link("eu")["topics"]))
-        us.run("link", "rejoin", "eu")
-        ends_with(us, "t", "later", ["kept", "mirrored", "reused"])
 
 
 @guards("link-source")
@@ -247,43 +166,6 @@ def test_a_failback_mends_holes_that_were_copied_by_a_link_that_began_late(folde
         uk.run("link", "delete", "eu")
         uk.link_from(us, "t")
         ends_with(uk, "t", "later", ["first", "second", "third"])
-
-
-@guards("links", "link-source")
-def test_a_merge_finds_what_a_standby_has_from_before_an_unnoticed_restore(folder):
-    # Before the backup, after it, and after the restore. Each word is a batch of its letters.
-    histories = {"longer": ("k", "a b", "x y z"), "shorter": ("k", "a b c", "x"),
-                 "across": ("", "a", "xyz"), "same": ("k l", "", "x")}
-    with Region(folder, "eu") as eu, Region(folder, "uk") as uk, Region(folder, "us") as us:
-        def write(age):
-            for topic, history in histories.items():
-                for batch in history[age].split():
-                    eu.write(topic, batch)
-
-        for topic in histories:
-            for region in (eu, uk):
-                region.create_topic(topic, 1)
-        write(0)
-        back_up(eu)
-        write(1)
-        us.link_from(eu, ".*")
-        us.wait_for_no_lag("eu", *histories)
-        us.run("link", "delete", "eu")
-        us.run("link", "failover", "eu")
-        restore(eu)
-        write(2)
-        uk.link_from(eu, ".*", mode="merge")
-        uk.wait_for_no_lag("eu", *histories)
-        uk.run("link", "delete", "eu")
-        for region in (uk, eu):
-            region.link_from(us, ".*", mode="merge")
-        uk.wait_for_no_lag("us", *histories)
-        restart(uk)
-        for topic in histories:
-            us.write(topic, ["later"])
-        for topic, history in histories.items():
-            for region in (uk, eu):
-                ends_with(region, topic, "later", "".join(history).replace(" ", ""))
 
 
 @guards("link-source")

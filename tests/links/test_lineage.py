@@ -1,4 +1,4 @@
-"""Who writes a topic after promotions, deletions and changes of a link; merges of a standby."""
+"""Who writes a topic after promotions, deletions and changes of a link."""
 
 from tests.lib.harness import expect, guards
 from tests.lib.regions import Region, merge_all, wait_until_merged
@@ -88,44 +88,6 @@ def test_a_writer_that_missed_two_terms_fails_back_and_so_does_its_mirror(folder
             has(region, "t", "abcd")
             kept = side_values(region, link, "t")
             expect(kept == ["tail-1", "tail-2"], kept)
-
-
-@guards("links")
-def test_a_standby_takes_the_place_of_a_merging_region(folder):
-    with Region(folder, "eu") as eu, Region(folder, "us") as us, Region(folder, "spare") as spare:
-        for region in (eu, us):
-            region.create_topic("t", 2)
-        merge_all((eu, us), "t")
-        spare.link_from(eu, "t")
-        written = []
-
-        def write(region, word):
-            for partition in (0, 1):
-                written.append(f"{word}-{partition}")
-                region.write("t", written[-1:], "--partition", partition)
-
-        write(eu, "eu")
-        write(us, "us")
-        wait_until_merged((eu, us), "t")
-        # From here on each side has records that the other lacks.
-        us.run("link", "delete", "eu")
-        write(eu, "only-the-standby")
-        has(spare, "t", written)
-        eu[1].stop()
-        write(us, "only-us")
-        spare.run("link", "failover", "eu")
-        spare.run("link", "delete", "eu")
-        write(spare, "spare")
-        merge_all((us, spare), "t")
-        wait_until_merged((us, spare), "t")
-        for region in (us, spare):
-            has(region, "t", written)
-
-        eu.start()
-        eu.write("t", ["returned"])
-        us.link_from(eu, "t", mode="merge")
-        us.wait_for_no_lag("eu", "t")
-        has(us, "t", [*written, "returned"])
 
 
 @guards("links")

@@ -43,6 +43,65 @@ def test_each_record_arrives_once_in_every_region(folder):
 
 
 @guards("links")
+def test_a_merge_refuses_what_it_cannot_order(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        for region in (eu, us):
+            region.create_topic("filled", 1, *TABLE)
+            region.write("filled", [f"ann:{region.name}"], *KEYED)
+            region.create_topic("keyless", 1)
+        eu.write("keyless", ["a", "b"])
+        for region in (eu, us):
+            region.run("config", "set", "topic", "keyless", "cleanup.policy=compact")
+        eu.create_topic("promoted", 1)
+        eu.write("promoted", ["first"])
+        us.link_from(eu, "promoted")
+        us.wait_for_no_lag("eu", "promoted")
+        us.run("link", "delete", "eu")
+        us.run("link", "failover", "eu")
+        eu.run("topic", "fork", "promoted", "fork")
+        us.create_topic("fork", 1)
+        merge_all((eu, us), ".*")
+        for region, link in ((eu, "us"), (us, "eu")):
+            for topic, saying in (("filled", "Both topics have records"), ("fork", "A fork"),
+                                  ("promoted", "A promoted mirror")):
+                region.wait_for_state(link, topic, "refused", saying)
+            expect(region.table("filled") == {"ann": region.name}, region.records("filled"))
+        # A refusal has changed nothing: a merged table would take no transaction.
+        eu.write("filled", ["bob:eu"], *KEYED, "--transactional-id", "t")
+        us.run("topic", "delete", "filled")
+        us.create_topic("filled", 1, *TABLE)
+        wait_until_merged((eu, us), "filled", "keyless")
+        wait_until_merged((eu, us), "filled", "keyless")
+        expect(us.table("filled") == {"ann": "eu", "bob": "eu"}, us.records("filled"))
+        expect(eu.values("keyless") == us.values("keyless") == ["a", "b"], us.records("keyless"))
+
+
+@guards("links")
+def test_a_record_that_one_link_has_passed_over_comes_by_another(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us, Region(folder, "asia") as asia:
+        for region in (eu, us, asia):
+            region.create_topic("chat", 1)
+        merge_all((eu, us), "chat")
+        for value in "abcd":
+            eu.write("chat", [value])
+        us.wait("us has all", lambda: len(us.values("chat")) == 4)
+        us.run("topic", "trim", "chat", "-p", 0, "--before", 2, "--execute")
+        for source, wanted in ((us, "cd"), (eu, "cdab")):
+            asia.link_from(source, "chat", mode="merge")
+            asia.wait(f"asia has {wanted}", lambda wanted=wanted: asia.values("chat") == [*wanted])
+        asia.run("link", "verify", "eu")
+        asia[1].kill()
+        asia.start()
+        for region in (eu, us):
+            region.link_from(asia, "chat", mode="merge")
+        eu.write("chat", ["e"])
+        for _ in range(2):
+            wait_until_merged((eu, us, asia), "chat")
+        found = ["".join(region.values("chat")) for region in (eu, us, asia)]
+        expect(found == ["abcde", "cde", "cdabe"], found)
+
+
+@guards("links")
 def test_tables_converge_and_keep_the_writes_that_lose(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         regions = (eu, us)

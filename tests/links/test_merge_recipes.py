@@ -2,6 +2,7 @@
 
 from tests.lib.harness import expect, guards
 from tests.lib.regions import Region, merge_all, numbered, wait_until_merged
+from tests.links.test_continuity import back_up, restore
 from tests.links.test_verify import KEYED, TABLE, verified
 
 
@@ -17,87 +18,84 @@ def wait_for_table(regions, wanted):
 
 
 @guards("links")
-def test_verify_names_what_a_lost_region_has_left_in_only_one_other(folder):
-    with plain(folder, "eu") as eu, plain(folder, "us") as us, plain(folder, "asia") as asia:
-        regions = (eu, us, asia)
-        for region in regions:
-            region.create_topic("chat", 2)
-        merge_all(regions, "chat")
-        for region in regions:
-            region.write("chat", numbered(region.name, 0, 10), *KEYED)
+def test_an_empty_topic_replaces_a_lost_region(folder):
+    def create_topics(region):
+        region.create_topic("chat", 2)
+        region.create_topic("scores", 2, *TABLE)
+
+    def write(region, lines):
+        written.extend(line.split(":")[1] for line in lines)
+        for topic in ("chat", "scores"):
+            region.write(topic, lines, *KEYED)
+
+    def has_all(*regions):
+        wait_for_table(regions, {value: value for value in written})
         wait_until_merged(regions, "chat")
+        for region in regions:
+            region.wait(f"{region.name} has each record once",
+                        lambda region=region: sorted(region.values("chat")) == sorted(written))
+
+    with plain(folder, "eu") as eu, plain(folder, "us") as us, plain(folder, "asia") as asia:
+        written = []
+        for region in (eu, us, asia):
+            create_topics(region)
+        merge_all((eu, us, asia), "chat|scores")
+        wait_until_merged((eu, us, asia), "chat", "scores")
+        for region in (eu, us, asia):
+            write(region, numbered(region.name, 0, 10))
         us.run("link", "pause", "asia")
-        for partition in (0, 1):
-            asia.write("chat", numbered(f"last-{partition}-", 0, 20), *KEYED, "-p", partition)
-        eu.wait_for_no_lag("asia", "chat")
-        told = verified(us, "eu")["chat"]
-        expect((told["compared"], told["behind"], told["missing"]) == (30, 40, []), told)
-        expect(verified(eu, "us")["chat"]["newer_here"] == 40, "they are on their way to us")
-
-        def names_asia(region, link, side, origin=asia.id):
-            missing = verified(region, link, status=1)["chat"]["missing"]
-            expect([(each["partition"], each["origin"], each["missing_at"], each["records"])
-                    for each in missing] == [(0, origin, side, 20), (1, origin, side, 20)], missing)
-            return missing
-
+        write(asia, numbered("last", 0, 20))
+        eu.wait_for_no_lag("asia", "chat", "scores")
         asia[1].kill()
-        us.wait("the paused link has a problem", lambda: us.link("asia")["problem"])
-        names_asia(us, "eu", "here")
-        eu.wait("the link has a problem", lambda: eu.link("asia")["topics"][0]["problem"])
-        names_asia(eu, "us", "source")
-        us.run("link", "delete", "asia")
-        said = us.run("link", "verify", "eu", status=1).stdout
-        expect(f"lacks 20 records that were written in cluster {asia.id} (asia)" in said, said)
-        us.run("link", "forget", asia.id)
-        for each in names_asia(us, "eu", "here", None):
-            records = eu.run("consume", "chat", "-p", each["partition"], "--from",
-                             each["first_offset"], "--until", each["last_offset"] + 1,
-                             "--isolation", "read_committed", "--json").stdout
-            us.run("produce", "chat", "--json-lines", text=records)
-        wait_until_merged((eu, us), "chat")
-        expect(len(set(us.values("chat"))) == len(set(eu.values("chat"))) == 70, us.values("chat"))
+        has_all(eu, us)
+
+        with plain(folder, "new") as new:
+            create_topics(new)
+            new.write("scores", ["eu0:too early"], *KEYED)
+            for region in (eu, us):
+                region.run("link", "delete", "asia")
+                region.link_from(new, "chat|scores", mode="merge")
+                new.link_from(region, "chat|scores", mode="merge")
+                for here, there in ((region, new), (new, region)):
+                    here.wait_for_state(there.name, "scores", "refused", "Both topics have records")
+            new.run("topic", "delete", "scores")
+            new.create_topic("scores", 2, *TABLE)
+            has_all(eu, us, new)
+            for region in (eu, us):
+                region.run("link", "forget", asia.id)
+            write(new, numbered("new", 0, 5))
+            has_all(eu, us, new)
+            for link in ("eu", "us"):
+                told = verified(new, link)
+                expect(told["chat"]["compared"] == told["scores"]["compared"] == 55, told)
 
 
-@guards("links")
-def test_a_standby_brings_its_table_into_the_merge(folder):
-    with plain(folder, "eu") as eu, plain(folder, "us") as us, plain(folder, "spare") as spare:
+@guards("links", "link-source")
+def test_a_table_does_not_continue_where_deleted_keys_could_come_back(folder):
+    with plain(folder, "eu") as eu, plain(folder, "us") as us:
         for region in (eu, us):
-            region.create_topic("scores", 2, *TABLE)
-            region.create_topic("chat", 1)
-        merge_all((eu, us), "scores|chat")
-        spare.link_from(eu, "scores|chat")
-        wait_until_merged((eu, us), "scores", "chat")
-        for region, lines in ((eu, ["ann:1", "bob:1", "cem:1"]), (us, ["dan:1", "eve:1"])):
-            region.write("scores", lines, *KEYED)
-            region.write("chat", lines)
-        wait_until_merged((eu, us), "scores", "chat")
-        us.run("link", "pause", "eu")
-        eu.write("scores", ["ann:eu", "bob:eu", "dan:", "new:eu"], *KEYED)
-        eu.write("chat", ["only the standby has it"])
-        spare.wait_for_no_lag("eu", "scores", "chat")
-        spare.wait("the cut", lambda: "only the standby has it" in spare.values(
-            "chat", "--isolation", "read_committed"))
-        eu[1].kill()
-        us.write("scores", ["bob:us", "cem:"], *KEYED)
+            region.create_topic("scores", 1, *TABLE, "-c", "delete.retention.ms=1")
+        merge_all((eu, us), "scores")
+        wait_until_merged((eu, us), "scores")
+        back_up(us)
+        us.write("scores", ["ann:1"], *KEYED)
+        wait_for_table((eu, us), {"ann": "1"})
+        restore(us)
+        eu.wait_for_state("us", "scores", "stopped", "link rejoin")
+        eu.refuses("deleted keys could come back", "link", "rejoin", "us")
+        eu.run("link", "rejoin", "us", "--accept-loss")
+        wait_for_table((eu, us), {"ann": "1"})
 
-        spare.run("link", "failover", "eu")
-        for region in (spare, us):
-            region.run("link", "delete", "eu")
-        spare.run("topic", "fork", "scores", "scores-saved")
-        spare.run("topic", "delete", "scores")
-        spare.run("topic", "fork", "scores-saved", "scores")
-        merge_all((us, spare), "scores|chat")
-        wanted = {"ann": "eu", "bob": "us", "eve": "1", "new": "eu"}
-        wait_for_table((us, spare), wanted)
-        us.run("link", "forget", eu.id)
-        spare.run("topic", "delete", "scores-saved")
-        spare.write("scores", ["bob:spare"], *KEYED)
-        spare.write("chat", ["new"])
-        wait_for_table((us, spare), wanted | {"bob": "spare"})
-        wait_until_merged((us, spare), "chat")
-        for region, link in ((us, "spare"), (spare, "us")):
-            told = verified(region, link)
-            expect(told["chat"]["compared"] == 7 and told["scores"]["result"] == "equal", told)
+        eu.run("link", "delete", "us")
+        us.run("link", "pause", "eu")
+        eu.run("link", "forget", us.id)
+        eu.link_from(us, "scores", mode="merge")
+        us.run("link", "resume", "eu")
+        for region, link in ((eu, "us"), (us, "eu")):
+            region.wait_for_state(link, "scores", "refused", "deleted keys")
+        us.run("topic", "delete", "scores")
+        us.create_topic("scores", 1, *TABLE)
+        wait_for_table((eu, us), {"ann": "1"})
 
 
 @guards("links")

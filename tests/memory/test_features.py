@@ -84,12 +84,14 @@ def test_merged_tables_at_their_limit(folder):
     partitions = 500
     with linked(folder) as (source, receiver):
         for region in (source, receiver):
-            region.create_topic("scores", partitions, "--config", "cleanup.policy=compact",
-                                "--config", "message.timestamp.type=LogAppendTime")
+            region.create_topic("scores", partitions, "--config", "cleanup.policy=compact")
+        receiver.link_from(source, "scores", mode="merge")
+        receiver.wait_for_no_lag("us", "scores")
+        receiver.run("link", "pause", "us")
         write_to(source, "scores", range(partitions), table(2, b"older"))
         write_to(receiver, "scores", range(partitions), table(9_000, b"ours"))
         write_to(source, "scores", range(partitions), table(1, b"newer"))
-        receiver.link_from(source, "scores", mode="merge")
+        receiver.run("link", "resume", "us")
         receiver.wait_for_no_lag("us", "scores")
         for partition in (0, partitions - 1):
             newest = {each["key"]: each["value"]
