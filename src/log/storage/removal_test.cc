@@ -1,10 +1,15 @@
 #include "storage/removal.h"
 
 #include <array>
+#include <chrono>
 #include <string>
 #include <utility>
 
 #include <gtest/gtest.h>
+
+#include "rt/scope.h"
+#include "rt/sleep.h"
+#include "storage/internal/world_test.h"
 
 namespace moldau::storage {
 namespace {
@@ -64,6 +69,47 @@ TEST(RemovalGate, AProtectionWaitsOnlyForThePassesThatItWouldHaveBarred) {
   EXPECT_TRUE(gate.has_passed_protected(kUnderHold));
   late->reset();
   EXPECT_FALSE(gate.has_passed_protected(kUnderHold));
+}
+
+// Places a hold so long after a trim has begun. Yields the log start at which the hold is in force.
+rt::Task<base::Offset> hold_during_trim(rt::Loop* loop, Log* log, base::Duration after,
+                                        int* waits) {
+  struct Trim {
+    static rt::Task<> of(Log* trimmed) {
+      std::ignore = co_await trimmed->delete_records_to(base::Offset(50));
+    }
+  };
+  rt::Scope scope(*loop);
+  scope.spawn(Trim::of(log));
+  co_await rt::sleep_for(*loop, after);
+  LogOptions options = log->options();
+  options.is_protected = true;
+  options.protected_age = base::Milliseconds64::max();
+  log->set_options(options);
+  if (log->removes_protected()) ++*waits;
+  while (log->removes_protected()) co_await rt::sleep_for(*loop, std::chrono::microseconds(10));
+  const base::Offset start = log->log_start_offset();
+  co_await scope.join();
+  co_return start;
+}
+
+TEST(RemovalGate, NoTrimMovesTheStartOnceAHoldIsInForce) {
+  int waits = 0;
+  for (base::Duration after = std::chrono::microseconds(1); after < std::chrono::seconds(1);
+       after *= 4) {
+    testing::World world(1);
+    world.start();
+    Log* log = world.open("t", 0, {.segment_bytes = 2'000});
+    testing::fill(world, *log, 50);
+    log->set_high_watermark(base::Offset(50));
+    const base::Offset start =
+        world.run(0, hold_during_trim(&world.node->loop(0), log, after, &waits));
+    EXPECT_EQ(log->log_start_offset(), start);
+    const auto again = world.run(0, log->delete_records_to(base::Offset(50)));
+    ASSERT_FALSE(again.has_value());
+    EXPECT_EQ(again.error().code, ErrorCode::kPolicyViolation);
+  }
+  EXPECT_GT(waits, 0);
 }
 
 }  // namespace

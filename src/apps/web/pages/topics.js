@@ -80,7 +80,7 @@ function Settings({ name, all }) {
     columns.push({ head: html`<span class="unseen">Change</span>`, kind: "number", cell: (one) => html`<${ChangeSetting} topic=${name} setting=${one} />` });
   }
   return html`
-    ${view.data?.protection && html`<${Card} title="Protection" aside=${html`<${Badge}>experimental<//>`}>
+    ${view.data?.protection && html`<${Card} title="Protection">
       <p class="padded">This topic cannot be deleted or trimmed: ${view.data.protection}.</p><//>`}
     <${Card} title=${all ? "Settings" : "Settings that differ from the default"}
       aside=${!all && html`<a href=${topicPath(name, "/settings")}>All settings</a>`}>

@@ -114,17 +114,17 @@ constexpr Key kTopicRows[] = {
      kHonoured, "The racks or regions that should lead, best first.", true},
     {"moldau.retention.holds", Type::kList, "", words(), Importance::kMedium, Update::kClusterWide,
      kHonoured,
-     "Experimental. The names of holds. While the topic has one, no record is deleted. Only "
+     "The names of holds. While the topic has one, no record is deleted. Only "
      "SUBTRACT releases a hold.",
      true},
     {"moldau.retention.min.ms", Type::kLong, "-1", at_least(-1), Importance::kMedium,
      Update::kClusterWide, kHonoured,
-     "Experimental. No younger record is deleted, and the topic cannot be deleted or trimmed; -1 "
+     "No younger record is deleted, and the topic cannot be deleted or trimmed; -1 "
      "for no minimum.",
      true},
     {"moldau.retention.lock", Type::kString, "false", any(), Importance::kMedium,
      Update::kClusterWide, kHonoured,
-     "Experimental. true, or the millisecond at which the lock ends. Until then "
+     "true, or the millisecond at which the lock ends. Until then "
      "moldau.retention.min.ms only rises, also for super users.",
      true},
     {"moldau.link.state", Type::kString, kNull, any(), Importance::kLow, Update::kReadOnly,
