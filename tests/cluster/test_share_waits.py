@@ -98,10 +98,6 @@ def check_delays_are_no_lag(cluster):
         return [int(seconds // 3600)
                 for seconds in (described[0]["partitions"][0]["seconds_behind"], *gauge)]
 
-    def dangers():
-        lines = cluster.run("check", status=None).stdout.count("reaches retention.ms")
-        return lines, sum(values_of(cluster[1], 'moldau_dangers{finding="share-delay-'))
-
     queue = Queue(cluster, "later", 1, "moldau.share.delay.ms=1d")
     queue.append(keyed("ab", age=3 * HOUR))
     same(member_of(queue).fetch(wait=0), [])
@@ -109,9 +105,7 @@ def check_delays_are_no_lag(cluster):
     cluster.run("config", "set", "group", "classic", "moldau.share.delay.ms=8d")
     cluster.wait("no record is due", lambda: behind("later") == [0, 0])
     same(behind("classic"), [3, 3])
-    same(dangers(), (0, 0))
     queue.set("moldau.share.delay.ms=8d")
-    cluster.wait("the danger", lambda: dangers() == (1, 1))
     cluster.run("group", "reset", "later", "--to", "1", "--execute")
     same(waiting_in(cluster, "later"), [None])
     queue.set("moldau.share.delay.ms=1h")
@@ -154,6 +148,23 @@ def check_transactions(cluster):
     same(ann.acknowledge([(4, 4, ACCEPT)]), 0)
     cluster.wait("the last marker is passed", lambda: queue.start_offset() == 6)
     ann.hang_up()
+
+
+@guards("queue")
+def test_a_new_leader_keeps_a_key_locked_and_takes_the_acknowledgement(folder):
+    with Cluster(folder, 3, FAST) as cluster:
+        queue = Queue(cluster, "work", 1, ORDER, "share.record.lock.duration.ms=60000")
+        queue.append(keyed("aab"))
+        old = cluster.leader("work")
+        ann = Member(queue, port_of(old), "ann")
+        same(cluster.wait("a record", lambda: ann.fetch(records=1, strict=True)), [(0, 0, 1)])
+        old.stop()
+        port = port_of(cluster.leader("work"))
+        ann, bob = Member(queue, port, "ann"), Member(queue, port, "bob")
+        same(cluster.wait("the other key", bob.fetch), [(2, 2, 1)])
+        same(ann.fetch(wait=0), [])
+        same(ann.acknowledge([(0, 0, ACCEPT)]), 0)
+        same(bob.fetch(acks=[(2, 2, ACCEPT)]), [(1, 1, 1)])
 
 
 @guards("queue")

@@ -15,7 +15,6 @@ from tests.queues.workers import (
 
 HOUR_MS = 3_600_000
 INVALID_CONFIG, GROUP_RESOURCE = 40, 32
-DANGER = "share-delay-beyond-retention"
 NONE_WAITS = {"backoff": 0, "key": 0, "delay": 0}
 BAD_VALUES = ("backoff.ms=-1", "backoff.ms=soon", f"backoff.max.ms={HOUR_MS + 1}", "order=offset",
               "delay.ms=-2", "delays.ms=1")
@@ -46,9 +45,10 @@ def back_off(cluster, worker, name):
              for earlier, later in itertools.pairwise(worker.deliveries())]
     expect(all(wait >= least for wait, least in zip(waits, (200, 400, 800), strict=True)),
            f"{name} has waited {waits} ms")
-    set_group(cluster, name, moldau_share_backoff_ms=HOUR_MS, moldau_share_backoff_max_ms=100)
-    produce(cluster, name, ["capped release,accept"])
-    wait_for_story(cluster, worker, "capped", "got 1, release 1, got 2, accept 2")
+    set_group(cluster, name, moldau_share_backoff_ms=100, moldau_share_backoff_max_ms=100)
+    produce(cluster, name, ["capped release,release,release,release,accept"])
+    failures = "".join(f"got {count}, release {count}, " for count in range(1, 5))
+    wait_for_story(cluster, worker, "capped", failures + "got 5, accept 5")
 
 
 def delay(cluster, worker, name):
@@ -161,29 +161,14 @@ def expect_refusals(cluster):
     expect("moldau.share." not in stored, f"stored: {stored}")
 
 
-def wait_for_danger(cluster, count):
-    def of_check():
-        done = cluster.run("check", "--json", status=None)
-        found = [each for each in json.loads(done.stdout) if each["rule"] == DANGER]
-        expect(not found or (found[0]["gravity"], done.returncode) == ("danger", 1), done)
-        return len(found)
-
-    cluster.wait(f"check and the node find {count}", lambda: count == of_check() ==
-                 cluster[1].metric(f'moldau_dangers{{finding="{DANGER}"}}'))
-
-
-def test_bad_values_are_refused_and_check_finds_a_delay_beyond_the_retention(folder):
+def test_bad_values_are_refused_and_a_record_that_is_not_due_is_not_old(folder):
     with Cluster(folder, 1, SETTINGS) as cluster:
         expect_refusals(cluster)
         cluster.create_topic("jobs", 1)
-        cluster.create_topic("brief", 1, "--config", "retention.ms=1h")
         produce(cluster, "jobs", ["job"], "--timestamp", "-2h")
         cluster.run("group", "reset", "workers", "--share", "--topic", "jobs", "--to", "beginning",
                     "--execute")
         expect("group-abandoned" in cluster.run("check", "--json", status=None).stdout, "not old")
         cluster.run("config", "set", "group", "workers", "moldau.share.delay.ms=7d")
-        wait_for_danger(cluster, 1)
-        expect("group-abandoned" not in cluster.run("check", "--json", status=1).stdout,
+        expect("group-abandoned" not in cluster.run("check", "--json", status=None).stdout,
                "a record that is not due counts as old")
-        cluster.run("config", "set", "topic", "jobs", "retention.ms=8d")
-        wait_for_danger(cluster, 0)

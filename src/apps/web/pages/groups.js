@@ -119,7 +119,7 @@ function ShareSettings({ settings }) {
     ["Lock limit", format.count(number("share.partition.max.record.locks")), "records of a partition"],
     ["Delivery limit", format.count(number("share.delivery.count.limit")), "for each record"],
     ["Dead-letter topic", letters ? html`<${TopicLink} name=${letters} />` : "none"],
-    ...(backoff > 0 ? [["Back-off", format.duration(backoff), `doubles up to ${format.duration(number("moldau.share.backoff.max.ms"))}`]] : []),
+    ...(backoff > 0 ? [["Back-off", format.duration(backoff), `doubles up to ${format.duration(Math.max(backoff, number("moldau.share.backoff.max.ms")))}`]] : []),
     ...(settings["moldau.share.order"] === "key" ? [["Order", "by key", "one record of a key at a time"]] : []),
     ...(delay != null && delay >= 0 ? [["Delay", format.duration(delay), "after a record's timestamp"]] : []),
   ]} />`;
