@@ -55,7 +55,7 @@ def plans_and_refusals_write_nothing(cluster):
     cluster.create_topic("plan", 1, *COMPACTED)
     put(cluster, "plan", (0, "ann", "a"))
     said = cluster.run("topic", "erase", "plan", "ann").stdout
-    expect("Nothing was erased" in said and "Not searched: forks" in said, said)
+    expect("Nothing was erased" in said and "Not searched: other" in said, said)
     refused(cluster, "no record with the key Ann", "plan", "ann", "Ann", "--execute")
     refused(cluster, "pairs of hexadecimal", "plan", "ann", "--hex", "--execute", status=2)
     refused(cluster, "is not compacted", "events", "ann", "--if-exists", "--execute")

@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 import subprocess
 import time
 
@@ -145,8 +146,41 @@ def objects_that_no_leader_replaces_are_named(site):
     expect(remains(receipt, "store", "moldau tier remove"), f"{receipt}")
 
 
+def deleted_topics_are_awaited_and_a_drill_is_named(site, folder):
+    site.tiered("again", 1, "cleanup.policy=compact")
+    put(site, "again", "cat")
+    site.run("topic", "fork", "again", "fork")
+    site.tier("sync")
+    site.run("topic", "delete", "again", "fork")
+    site.tiered("again", 1, "cleanup.policy=compact")
+    erase(site, "again", "cat", "--if-exists")
+    expect_gone(site, site.store, "cat")
+    put(site, "again", "dan")
+    site.tier("sync")
+    with Site(folder, "spare") as spare:
+        spare.restore(site, "--topic", "again")
+    copies = [(each["kind"], each["name"]) for each in erase(site, "again", "dan")["copies"]]
+    expect(copies == [("restore", spare.id)], f"{copies}")
+
+
+def rescued_records_count_only_with_a_value(site):
+    site.tiered("lost", 1, "cleanup.policy=compact")
+    put(site, "lost", "eve")
+    site.tier("sync")
+    (stored,) = holders("eve", site.store)
+    rescued = site.store / f"{site.id}.rescued" / "AAAAAAAAAAAAAAAAAAAAAw" / "0"
+    shutil.copytree(stored.parent, rescued)
+    put(site, "lost", "fay")
+    erase(site, "lost", "fay")
+    receipt = erase(site, "lost", "eve", status=1)
+    expect(remains(receipt, "store", "has rescued records with a value"), f"{receipt}")
+    expect(holders("eve", rescued), "the rescued records are gone")
+
+
 @guards("erased")
 def test_an_erasure_clears_or_names_each_object(folder):
     with Site(folder, "main", 1, SETTINGS) as site:
         a_trim_and_interrupted_uploads_hide_no_value(site)
+        deleted_topics_are_awaited_and_a_drill_is_named(site, folder)
+        rescued_records_count_only_with_a_value(site)
         objects_that_no_leader_replaces_are_named(site)
