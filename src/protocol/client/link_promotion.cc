@@ -295,6 +295,7 @@ void claim_switched(const ToldTopic& topic, const ToldTopic* before, SwitchoverC
 }
 
 std::string left_out_text(const TopicRemark& one) {
+  if (one.topic.empty()) return one.reason;
   return "Topic " + one.topic.value() + " is left out. " + one.reason;
 }
 
@@ -460,14 +461,15 @@ void add_losses(const ToldLink& before, bool latest, FailoverClaims& claims) {
   for (const GroupRemark& one : claims.groups_left_out) {
     if (!one.group) claims.losses.push_back(group_text(one));
   }
-  if (latest || std::ranges::none_of(claims.promoted, &FailedOverTopic::at_cut)) return;
+  const bool has_cut = std::ranges::any_of(claims.promoted, &FailedOverTopic::at_cut);
   for (const FailedOverTopic& failed : claims.promoted) {
     const ToldTopic* was = told_since(topics, failed.topic.name, -1);
-    if (was == nullptr || failed.topic.earlier || was->at_cut) continue;
-    if (was->cut_doubts.empty() && failed.side_topic.empty()) continue;
-    claims.losses.push_back(
-        "Topic " + was->name.value() +
-        " has not ended at the cut of the others, so transactions can be torn.");
+    if (latest || was == nullptr || failed.topic.earlier || was->at_cut) continue;
+    const bool is_apart = has_cut && (!was->cut_doubts.empty() || !failed.side_topic.empty());
+    if (!is_apart && std::ranges::count(was->cut_doubts, wire::link_remark::kNoCutYet) == 0)
+      continue;
+    claims.losses.push_back("Topic " + was->name.value() +
+                            " has not ended at the link's cut, so transactions can be torn.");
   }
 }
 

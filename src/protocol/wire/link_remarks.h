@@ -1,5 +1,5 @@
-// Phrases by which the commands of a promotion recognize the remarks of DescribeLinks that name no
-// loss. Brokers of other releases send them too, so their texts are frozen. Pure; any loop.
+// Phrases by which the commands of a promotion recognize remarks of DescribeLinks. Brokers of other
+// releases send them too, so their texts are frozen. Pure; any loop.
 #pragma once
 
 #include <algorithm>
@@ -28,6 +28,10 @@ inline constexpr std::string_view kSettingsUnlisted =
       std::array{kNotShortened, kDeliveredAgain, kOnlyAtFailover, kGroupsGone, kSettingsUnlisted},
       [reason](std::string_view phrase) { return reason.contains(phrase); });
 }
+
+// One of `cut_doubts`.
+inline constexpr std::string_view kNoCutYet =
+    "It has no cut yet, so a failover can tear its transactions.";
 
 inline constexpr std::string_view kOnlyACopy = "the source has only a copy of it.";
 inline constexpr std::string_view kStaleCopy =

@@ -25,6 +25,7 @@
 #include "metadata/acl.h"
 #include "rt/call_all.h"
 #include "rt/sleep.h"
+#include "wire/hidden_topics.h"
 #include "wire/link_commands.h"
 #include "wire/metadata_request.h"
 
@@ -131,6 +132,31 @@ rt::Task<client::ClientResult<void>> see_deletions(client::Channel* channel,
   co_return {};
 }
 
+// A pattern shows that it wants a hidden topic only if it matches all names, or lists them.
+rt::Task<client::ClientResult<void>> see_hidden_topics(client::Channel* channel,
+                                                       std::string pattern,
+                                                       links::SeenSource* seen) {
+  wire::MetadataRequest request;
+  request.allow_auto_topic_creation = false;
+  request.topics.emplace();
+  if (pattern == ".*" && seen->is_moldau)
+    request.unknown_tags.push_back({.tag = wire::kHiddenTopicsTag, .bytes = {}});
+  const bool is_list = pattern.find_first_of("*+?()[]{}^$\\") == std::string::npos;
+  for (const std::string_view name : config::fields_of(pattern, '|')) {
+    if (is_list && !name.empty() && !seen->topics.contains(base::TopicName(name)))
+      request.topics->emplace_back().name = base::TopicName(name);
+  }
+  if (request.topics->empty() && request.unknown_tags.empty()) co_return {};
+  const auto told = CO_TRY(co_await channel->call<wire::MetadataResponse>(std::move(request)));
+  for (const auto& topic : told.topics) {
+    if (!is_list && !topic.is_internal) ++seen->hidden;
+    if (!topic.name || topic.error_code != wire::ErrorCode::kTopicAuthorizationFailed) continue;
+    seen->topics[*topic.name] = {.matches = true,
+                                 .refusal = "The link's principal may not see it at the source."};
+  }
+  co_return {};
+}
+
 // Refuses the topics whose ends move, and yields the ends of the others.
 rt::Task<links::EndsByTopic> see_quiet_ends(client::Cluster* source,
                                             std::vector<base::TopicName> names,
@@ -183,12 +209,13 @@ rt::Task<client::ClientResult<SourceSight>> see_source(client::Cluster* source,
   }
   rt::Loop& loop = source->loop();
   rt::CallAll<client::ClientResult<void>> calls(loop);
-  calls.add(loop, see_topics(&loop, channel.get(), std::move(pattern), &sight.source));
+  calls.add(loop, see_topics(&loop, channel.get(), pattern, &sight.source));
   if (sight.source.is_moldau) {
     calls.add(loop, see_link_settings(channel.get(), std::move(visit), &sight.source));
   }
   for (client::ClientResult<void>& seen : co_await calls) CO_TRY(std::move(seen));
   CO_TRY(co_await see_deletions(channel.get(), &names, &sight.source));
+  CO_TRY(co_await see_hidden_topics(channel.get(), std::move(pattern), &sight.source));
   std::erase_if(names, [&](const base::TopicName& name) {
     const auto seen = sight.source.topics.find(name);
     return seen == sight.source.topics.end() || seen->second.partitions == 0;

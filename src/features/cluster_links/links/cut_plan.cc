@@ -12,6 +12,7 @@
 #include "links/gaps.h"
 #include "wire/committers.h"
 #include "wire/link_commands.h"
+#include "wire/link_remarks.h"
 
 namespace moldau::links {
 namespace {
@@ -577,7 +578,12 @@ void describe_cut(wire::DescribeLinksResponse::Link& told, const Situation& situ
       one.beyond_cut = trim.stage == Trim::Stage::kDone && trim.has_tail;
     }
     const std::optional<TopicCut> cut = cut_of(*situation.image, *topic);
-    if (!cut || cut->kind == CutKind::kProvisional) continue;
+    if (!cut) continue;
+    if (cut->kind == CutKind::kProvisional) {
+      if (has_commits_beyond(*situation.reports, *topic, {}))
+        one.cut_doubts.emplace_back(wire::link_remark::kNoCutYet);
+      continue;
+    }
     one.at_cut = fits_other_mirrors(*situation.image, *topic, *cut);
     one.beyond_cut = has_commits_beyond(*situation.reports, *topic, *cut);
     const auto time = cut_good_until(situation, *topic, note);

@@ -122,13 +122,21 @@ std::vector<Remark> topics_left_out(const std::vector<LocalTopic>& mirrors,
     if (!seen.matches || taken.contains(name)) continue;
     const auto described = shown.find(name);
     if (described == shown.end()) {
-      left.push_back({.topic = name, .reason = "The link has not begun to copy it. Try again."});
+      left.push_back({.topic = name,
+                      .reason = seen.refusal.empty()
+                                    ? "The link has not begun to copy it. Try again."
+                                    : seen.refusal});
     } else if (wire::link_remark::is_leftover(described->second->problem)) {
       continue;
     } else if (described->second->state != wire::link_word::kStandby ||
                !described->second->problem.empty()) {
       left.push_back({.topic = name, .reason = state_and_problem(*described->second)});
     }
+  }
+  if (source.hidden > 0) {
+    left.push_back(
+        {.reason = "The source's ACLs hide " + base::counted(source.hidden, "topic") +
+                   " from the link. Give its principal Read there, or change --topics."});
   }
   return left;
 }

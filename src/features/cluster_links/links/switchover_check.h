@@ -38,6 +38,8 @@ struct SeenTopic {
 struct SeenSource {
   bool is_moldau = false;
   std::map<base::TopicName, SeenTopic> topics;
+  // The number of topics that ACLs hide from a link whose pattern matches every name.
+  std::size_t hidden = 0;
 };
 
 // Returns one remark for each of the `mirrors` that cannot be switched over. `told` is the link's
@@ -47,7 +49,7 @@ struct SeenSource {
     const LinkNote* note, const SeenSource& source, const std::string& own_cluster_id);
 
 // Returns one remark for each source topic that matches the link's pattern, but is neither among
-// `mirrors` nor already written in this cluster.
+// `mirrors` nor already written in this cluster. One without a topic stands for hidden topics.
 [[nodiscard]] std::vector<Remark> topics_left_out(const std::vector<LocalTopic>& mirrors,
                                                   const wire::DescribeLinksResponse::Link& told,
                                                   const SeenSource& source);
