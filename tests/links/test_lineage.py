@@ -76,7 +76,7 @@ def test_a_writer_that_missed_two_terms_fails_back_and_so_does_its_mirror(folder
             region.link_from(source, "t")
             region.wait_for_no_lag(source.name, "t")
         us.run("link", "delete", "eu")
-        us.run("link", "failover", "eu")
+        us.run("link", "failover", "eu", "--take-over")
         eu.write("t", ["tail-1", "tail-2"])
         near.wait_for_no_lag("eu", "t")
         us.write("t", ["b"])
