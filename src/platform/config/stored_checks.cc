@@ -266,11 +266,16 @@ std::expected<void, std::string> check_cleaners(const Layers& before, const Laye
   return {};
 }
 
-std::expected<void, std::string> check_group(const Layers& broker, const Values& values) {
-  if (auto valid = internal::check_values(Scope::kGroup, "group", values); !valid) return valid;
+std::expected<void, std::string> check_group_bounds(const Layers& broker, const Values& values) {
   for (const GroupBounds& bounds : kGroupBounds) {
     if (auto why = out_of_bounds(broker, values, bounds)) return std::unexpected(std::move(*why));
   }
+  return {};
+}
+
+std::expected<void, std::string> check_group(const Layers& broker, const Values& values) {
+  if (auto valid = internal::check_values(Scope::kGroup, "group", values); !valid) return valid;
+  if (auto valid = check_group_bounds(broker, values); !valid) return valid;
   if (auto why = unknown_assignor(broker, values)) return std::unexpected(std::move(*why));
   for (const char* kind : {"consumer", "share", "streams"}) {
     if (auto why = session_too_short(broker, values, kind)) return std::unexpected(std::move(*why));

@@ -34,6 +34,9 @@ namespace moldau::config {
 [[nodiscard]] std::expected<void, std::string> check_cleaners(const Layers& before,
                                                               const Layers& after);
 
+// The part of check_group() that judges each value by itself, against the node's bounds.
+[[nodiscard]] std::expected<void, std::string> check_group_bounds(const Layers& broker,
+                                                                  const Values& values);
 [[nodiscard]] std::expected<void, std::string> check_group(const Layers& broker,
                                                            const Values& values);
 

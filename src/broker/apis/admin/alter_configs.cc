@@ -208,6 +208,25 @@ bool may_alter_brokers(const ApiContext& shard, const RequestContext& context) {
                                    kClusterResource);
 }
 
+// A broker cuts a share group's values to its own bounds, which a controller's file may lack.
+template <class Resource>
+std::optional<ConfigRefusal> check_share_bounds(const ApiContext& shard,
+                                                const RequestContext& context,
+                                                const Resource& resource) {
+  config::Values set;
+  for (const auto& config : resource.configs) {
+    if (config.name.starts_with("share.") && !removes(config)) set[config.name] = *config.value;
+  }
+  if (set.empty() || context.listener->kind == ListenerKind::kController ||
+      !shard.authorizer().allows(context, Operation::kAlterConfigs, ResourceType::kGroup,
+                                 resource.resource_name)) {
+    return std::nullopt;
+  }
+  const auto valid = config::check_group_bounds(layers_of(shard, *shard.image()), set);
+  if (valid) return std::nullopt;
+  return ConfigRefusal{.code = wire::ErrorCode::kInvalidConfig, .message = valid.error()};
+}
+
 template <class Resource>
 bool is_about_broker(const Resource& resource) {
   return static_cast<ConfigType>(resource.resource_type) == ConfigType::kBroker;
@@ -224,6 +243,8 @@ rt::Task<Verdict> judge_change(ApiContext& shard, RequestContext context, Resour
   if (!refusal && type == ConfigType::kBroker) {
     refusal = co_await judge_broker(&shard, right_on_brokers, &resource);
   }
+  if (!refusal && type == ConfigType::kGroup)
+    refusal = check_share_bounds(shard, context, resource);
   const bool known = type == ConfigType::kBroker || type == ConfigType::kTopic ||
                      type == ConfigType::kGroup || type == ConfigType::kClientMetrics;
   if (!refusal && !known) {
