@@ -364,6 +364,7 @@ LoadedConfig read_config(const Properties& properties) {
   read_groups(values, config.groups, config.offsets);
   internal::read_consumer_groups(values, config.consumer_groups);
   internal::read_streams_groups(values, config.streams_groups);
+  internal::check_share_groups(values);
   internal::read_transactions(values, config);
   config.log.topic_defaults = resolve_topic(config.layers, {});
   internal::check_settings(values, config);

@@ -355,6 +355,16 @@ TEST(BrokerConfig, AnInvalidValueForBalancingOrRacksRefusesTheStart) {
   }
 }
 
+TEST(BrokerConfig, AValueForShareGroupsThatCouldNotApplyIsRefused) {
+  for (const auto& [key, value] : {std::pair("group.share.heartbeat.interval.ms", "45000"),
+                                   {"share.coordinator.state.topic.segment.bytes", "1048575"},
+                                   {"share.coordinator.state.topic.compression.codec", "5"}}) {
+    Properties properties = default_properties("data");
+    properties.set(key, value);
+    EXPECT_FALSE(load(properties).ok()) << key;
+  }
+}
+
 TEST(BrokerConfig, AValueForStreamsGroupsMustBeWithinItsBounds) {
   for (const auto& [key, value] : {std::pair("group.streams.session.timeout.ms", "10000"),
                                    {"group.streams.heartbeat.interval.ms", "20000"},

@@ -1,4 +1,5 @@
-// Reads and checks group.consumer.* and group.streams.*. Source: GroupCoordinatorConfig.java (4.4).
+// Reads and checks group.consumer.* and group.streams.*, and checks the keys of share groups.
+// Source: GroupCoordinatorConfig.java (4.4).
 #include "config/consumer_group_settings.h"
 
 #include <algorithm>
@@ -29,6 +30,15 @@ void check_at_most(ValuesReader& values, const std::string& key, const std::stri
       with_value(values, key) + " must be less than or equal to " + with_value(values, highest));
 }
 
+void check_heartbeat(ValuesReader& values, const std::string& prefix) {
+  const std::string heartbeat = prefix + "heartbeat.interval.ms";
+  const std::string session = prefix + "session.timeout.ms";
+  if (!values.is_good(heartbeat) || !values.is_good(session)) return;
+  values.require(
+      values.int64(heartbeat) < values.int64(session), heartbeat,
+      with_value(values, heartbeat) + " must be less than " + with_value(values, session));
+}
+
 // `prefix` is "group.consumer." or "group.streams.".
 void check_group_times(ValuesReader& values, const std::string& prefix) {
   for (const char* what :
@@ -36,12 +46,7 @@ void check_group_times(ValuesReader& values, const std::string& prefix) {
     check_at_least(values, prefix + what, prefix + "min." + what);
     check_at_most(values, prefix + what, prefix + "max." + what);
   }
-  const std::string heartbeat = prefix + "heartbeat.interval.ms";
-  const std::string session = prefix + "session.timeout.ms";
-  if (!values.is_good(heartbeat) || !values.is_good(session)) return;
-  values.require(
-      values.int64(heartbeat) < values.int64(session), heartbeat,
-      with_value(values, heartbeat) + " must be less than " + with_value(values, session));
+  check_heartbeat(values, prefix);
 }
 
 // Kafka also takes the names of Java classes. Those of its own two mean the same here; a file that
@@ -109,6 +114,19 @@ void read_streams_groups(ValuesReader& values, StreamsGroupSettings& groups) {
   check_at_least(values, "group.streams.task.offset.interval.ms",
                  "group.streams.min.task.offset.interval.ms");
   check_at_most(values, "group.streams.num.standby.replicas", "group.streams.max.standby.replicas");
+}
+
+// Unlike Kafka it takes a value outside the bounds, which apply only to a group's own values.
+void check_share_groups(ValuesReader& values) {
+  check_heartbeat(values, "group.share.");
+  const auto within = [&values](const std::string& key, std::int64_t min, std::int64_t max) {
+    if (!values.is_good(key)) return;
+    values.require(values.int64(key) >= min && values.int64(key) <= max, key,
+                   with_value(values, key) + " must be from " + std::to_string(min) + " to " +
+                       std::to_string(max));
+  };
+  within("share.coordinator.state.topic.segment.bytes", 1 << 20, INT32_MAX);
+  within("share.coordinator.state.topic.compression.codec", 0, 4);
 }
 
 }  // namespace moldau::config::internal

@@ -1,5 +1,3 @@
-// No combination of these keys keeps a node from starting: files from before share groups were
-// served may have any.
 #include "config/share_settings.h"
 
 #include <algorithm>
@@ -143,11 +141,9 @@ ShareCoordinatorSettings resolve_share_coordinator(const Layers& broker) {
   settings.topic_replication_factor =
       share_number(broker, "share.coordinator.state.topic.replication.factor");
   settings.topic_min_isr = share_number(broker, "share.coordinator.state.topic.min.isr");
-  // The key allows less than a topic's segment.bytes does.
   settings.topic_segment_bytes =
-      std::max(share_number(broker, "share.coordinator.state.topic.segment.bytes"), 1 << 20);
+      share_number(broker, "share.coordinator.state.topic.segment.bytes");
   settings.topic_codec = share_number(broker, "share.coordinator.state.topic.compression.codec");
-  if (settings.topic_codec < 0 || settings.topic_codec > 4) settings.topic_codec = 0;
   settings.load_bytes = share_number(broker, "share.coordinator.load.buffer.size");
   settings.updates_per_snapshot =
       share_number(broker, "share.coordinator.snapshot.update.records.per.snapshot");

@@ -55,6 +55,7 @@ class ValuesReader {
 
 void read_consumer_groups(ValuesReader& values, ConsumerGroupSettings& groups);
 void read_streams_groups(ValuesReader& values, StreamsGroupSettings& groups);
+void check_share_groups(ValuesReader& values);
 // After the offsets, whose replication factor is the default.
 void read_transactions(ValuesReader& values, BrokerConfig& config);
 // Listeners, advertised listeners, security protocols, the quorum's addresses.
