@@ -221,9 +221,6 @@ class TieredLog {
   rt::Task<Done> clean_up(Visit* visit);
   rt::Task<Done> wind_down(Visit* visit);
 
-  // tiered_log_expiry.cc
-  rt::Task<Done> expire(Visit* visit);
-
   // tiered_log_copy.cc
   [[nodiscard]] std::optional<storage::ErasureGoal> erasure_to_copy() const;
   [[nodiscard]] bool is_due_for_rewrite() const;
@@ -249,6 +246,7 @@ class TieredLog {
   rt::Task<Done> cover_loss(Visit* visit);
 
   // tiered_log_sweep.cc
+  rt::Task<Done> expire(Visit* visit);
   rt::Task<Done> remove_garbage(Visit* visit, std::vector<tier::Garbage> garbage);
   [[nodiscard]] bool lacks_batch(base::Offset offset, base::LeaderEpoch writer) const;
   rt::Task<Result<std::optional<base::Offset>>> last_to_spare(Visit* visit, tier::ObjectId id);
