@@ -97,6 +97,17 @@ TEST_F(OperatorModelTest, RecordsThatWereTrimmedBeforeTheyWereCopiedMustBeReport
   EXPECT_EQ(broken(), "");
 }
 
+TEST_F(OperatorModelTest, OnlyAFormerWriterMayBeginBehindItsSourceWithoutAWord) {
+  view.topics[uk] = {.id = "third", .writable = false, .logs = {{2, 2, 2}}};
+  model = {};
+  model.wrote(view, eu,
+              {{.record = view.topics[eu].records[0]}, {.record = view.topics[eu].records[1]}});
+  model.accept(view);
+  EXPECT_EQ(broken(), "wrong copy");
+  model.promoted(uk, true);
+  EXPECT_EQ(broken(), "");
+}
+
 TEST_F(OperatorModelTest, ATrimOfAMirrorTakesWhatItHadCompactedToo) {
   std::vector<SeenRecord>& records = view.topics[uk].records;
   records.erase(records.begin());
