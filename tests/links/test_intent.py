@@ -134,7 +134,7 @@ def test_a_way_back_names_the_mirror_of_a_deleted_topic(folder):
 
 
 @guards("links")
-def test_a_switchover_is_refused_for_old_records_that_the_mirror_lacks_unless_they_are_expired(folder):
+def test_old_records_that_the_mirror_lacks_bar_a_switchover_unless_they_have_expired(folder):
     # The source does not get round to deleting anything.
     lazy = {"log.retention.check.interval.ms": 3_600_000, "log.initial.task.delay.ms": 3_600_000}
     prompt = {"log.retention.check.interval.ms": 100, "log.initial.task.delay.ms": 0}

@@ -16,6 +16,7 @@ def test_a_released_standby_and_controller_take_a_group_with_dead_letters(folder
         eu.write("jobs", ["a"])
         eu.run("group", "reset", "workers", "--topic", "jobs", "--to", "end", "--execute")
         eu.run("config", "set", "group", "workers", f"{KEY}=dlq.jobs")
+        us.create_topic("dlq.jobs", 1)
         us.link_from(eu, "jobs")
         us.wait_for_no_lag("eu", "jobs")
         us.run("link", "switchover", "eu")
