@@ -199,8 +199,9 @@ class ErasureWorld {
 
   // Sometimes only a deleted fork connects the one that stays with the topic.
   bool fork() {
-    const base::TopicName first("people-then");
-    const base::TopicName second("people-test");
+    // The watch of the replicas knows a compacted topic by the start of its name.
+    const base::TopicName first(people_topic().value() + "-then");
+    const base::TopicName second(people_topic().value() + "-test");
     const auto make = [this](const base::TopicName& source, const base::TopicName& name) {
       fork_ = name;
       return demand_errand(world_, operator_client(), "a fork", &fork_people, source, name)

@@ -231,26 +231,28 @@ class HoldScript {
     return world_.await(unsynced, "the store lacks records");
   }
 
-  // Lets the records expire, and returns while the store sits on one of the manifest's next writes.
+  // Lets the records expire, and returns when the store has put off one of the manifest's next
+  // writes. For a while it takes no further one, which would fence that write.
   bool begin_slow_expiry() {
     const std::string folder =
         tier::topic_prefix(world_.cluster_id(), site_.image()->topic(kRacedTopic)->id);
-    const BucketFault delay = one_of(rng(), {BucketFault::kSlow, BucketFault::kLate});
-    const auto usual = world_.store().choose_fault;
     // The first write tells of the new setting.
-    std::uint64_t writes_left = 1 + rng().below(2);
-    world_.store().choose_fault = [&](const rt::Loop& loop, BucketCall call,
-                                      const std::string& key) {
+    writes_before_delay_ = rng().chance(1, 4) ? 1 : 2;
+    world_.store().choose_fault = [this, folder, usual = world_.store().choose_fault,
+                                   outage = up_to(rng(), 2 * world_.store().late_max),
+                                   until = base::Instant()](const rt::Loop& loop, BucketCall call,
+                                                            const std::string& key) mutable {
       const BucketFault fault = usual(loop, call, key);
-      if (call != BucketCall::kPutIf || !key.starts_with(folder) || writes_left == 0) return fault;
-      return --writes_left == 0 ? delay : fault;
+      if (call != BucketCall::kPutIf || !key.starts_with(folder)) return fault;
+      if (writes_before_delay_ == 0) return now() < until ? BucketFault::kFail : fault;
+      until = now() + outage;
+      return --writes_before_delay_ == 0 ? BucketFault::kLate : fault;
     };
-    const bool set = person_.set(site_, kRacedTopic, {hold_change("retention.ms", "1")});
-    if (world_.simulation().run_until([&] { return writes_left == 0; }, kCleanUpTime)) {
+    if (!person_.set(site_, kRacedTopic, {hold_change("retention.ms", "1")})) return false;
+    if (world_.simulation().run_until([this] { return writes_before_delay_ == 0; }, kCleanUpTime)) {
       world_.mark("a hold races with an expiry");
     }
-    world_.store().choose_fault = usual;
-    return set;
+    return true;
   }
 
   // What a reader gets once the protection has been confirmed stays.
@@ -339,6 +341,7 @@ class HoldScript {
   EraSite& site_;
   EraOperator person_{world_};
   std::string hold_ = "first";
+  int writes_before_delay_ = 0;
   // The acknowledged records of each topic, with a time before their timestamps.
   std::map<std::string, std::map<std::size_t, base::Instant>> written_;
 };
