@@ -231,7 +231,7 @@ def test_a_partition_goes_on_without_its_manifest(folder):
         expect(new.read("t") == ["a", "b", "c"], "the disk's records are in the store again")
         expect(f"{site.id}.rescued" in str(found(new.tier("check"), "owed")), "the heir's debt")
         let_two_days_pass(site)
-        expect(found(new.tier("remove", site.id, status=1), "note", ".rescued"), "what a removal leaves")
+        expect(found(new.tier("remove", site.id, status=1), "note", ".rescued"), "what stays")
 
 
 @guards("restore")

@@ -83,7 +83,7 @@ def test_a_restore_refuses_a_topic_whose_uploads_had_stopped(folder):
 
 @guards("restore")
 def test_a_restore_refuses_to_part_a_job_from_its_state(folder):
-    with Site(folder, "old") as old, Site(folder, "new") as new:
+    with Site(folder, "old") as old, Site(folder, "new") as new, Site(folder, "spare") as spare:
         for topic in ("orders", "whole-counts-changelog", "marked"):
             old.tiered(topic)
         old.write("orders", ORDERS)
@@ -97,7 +97,11 @@ def test_a_restore_refuses_to_part_a_job_from_its_state(folder):
         old.tier("sync")
         old.run("topic", "trim", "marked", "--before", 2, "--execute")
         old.tier("sync")
-        losses = refused(new, old)
+        result = spare.restore(old, status=1)
+        expect(spare.read("orders") == ORDERS and result["counts"]["groups"] == 3, result)
+        spare.restore(old, "--accept-loss")
+        expect(committed(spare, "counter") == {("orders", 0): 20}, "the accepted offsets")
+        losses = refused(new, old, "--take-over", "--force")
         expect(losses == {("missing", "group counter")}, losses)
 
 

@@ -26,6 +26,11 @@ constexpr std::size_t kListedBytesMax = 1'200;
 // The offsets of each group in the restored tiered partitions, by the old cluster's ids.
 using GroupOffsets = std::map<base::GroupId, Ends>;
 
+bool has_loss(Job& job) {
+  return std::ranges::any_of(job.result().counts,
+                             [](const auto& one) { return one.name == kLossCount; });
+}
+
 GroupOffsets offsets_in(const OldCluster& old, const RestoredTopics& topics) {
   GroupOffsets groups;
   for (const wire::TierGroups::Group& group : old.groups) {
@@ -53,24 +58,6 @@ GroupOffsets::iterator application_of(GroupOffsets& groups, std::string_view top
     if (group != groups.end()) return group;
   }
   return groups.end();
-}
-
-void name_lost_state(Job& job, const OldCluster& old, GroupOffsets& groups) {
-  const auto has_read = [](const auto& one) { return one.second > base::Offset(0); };
-  for (const wire::TierBackup::Topic& topic : old.backup.topics) {
-    const std::string_view name = topic.name.view();
-    if (!name.ends_with("-changelog") && !name.ends_with("-repartition")) continue;
-    const auto stored = std::ranges::find(old.topics, topic.name,
-                                          [](const StoredTopic& one) { return one.topic.name; });
-    if (stored == old.topics.end() ? topic.tiered : stored->topic.tiered) continue;
-    const auto group = application_of(groups, name);
-    if (group == groups.end() || std::ranges::none_of(group->second, has_read)) continue;
-    name_loss(job, word::kMissing, "group " + group->first.value(),
-              fmt::format("it will continue without the records of {}, which was not tiered. Reset "
-                          "the application, so that it processes its input again: see `moldau help "
-                          "restore#a-group-skips-records`",
-                          name));
-  }
 }
 
 // Kafka Streams reads its repartition topics from 0, and may have committed nothing there yet.
@@ -164,15 +151,38 @@ rt::Task<bool> check_losses(Job* job, const OldCluster* old) {
   // The restore names the losses again, when it knows the restored offsets.
   if (job->request().accept_loss) co_return true;
   const RestoredTopics topics = co_await forecast_topics(job, old);
-  name_group_losses(*job, *old, topics);
-  co_return std::ranges::none_of(job->result().counts,
-                                 [](const auto& one) { return one.name == kLossCount; });
+  name_skipped_records(*job, *old, topics);
+  // Copies can be undone, so a lost state alone holds back only the offsets of its group.
+  if (job->request().take_over || has_loss(*job)) name_lost_state(*job, *old, topics);
+  co_return !has_loss(*job);
+}
+
+std::set<base::GroupId> name_lost_state(Job& job, const OldCluster& old,
+                                        const RestoredTopics& topics) {
+  GroupOffsets groups = offsets_in(old, topics);
+  std::set<base::GroupId> named;
+  const auto has_read = [](const auto& one) { return one.second > base::Offset(0); };
+  for (const wire::TierBackup::Topic& topic : old.backup.topics) {
+    const std::string_view name = topic.name.view();
+    if (!name.ends_with("-changelog") && !name.ends_with("-repartition")) continue;
+    const auto stored = std::ranges::find(old.topics, topic.name,
+                                          [](const StoredTopic& one) { return one.topic.name; });
+    if (stored == old.topics.end() ? topic.tiered : stored->topic.tiered) continue;
+    const auto group = application_of(groups, name);
+    if (group == groups.end() || std::ranges::none_of(group->second, has_read)) continue;
+    named.insert(group->first);
+    name_loss(job, word::kMissing, "group " + group->first.value(),
+              fmt::format("{} was not tiered, so the application has lost its state, and only "
+                          "--accept-loss restores its offsets. Reset it, so that it processes its "
+                          "input again: see `moldau help restore#a-group-skips-records`",
+                          name));
+  }
+  return named;
 }
 
 // Offsets go back to a backup or a cut, and the start of a partition does not.
-void name_group_losses(Job& job, const OldCluster& old, const RestoredTopics& topics) {
+void name_skipped_records(Job& job, const OldCluster& old, const RestoredTopics& topics) {
   GroupOffsets groups = offsets_in(old, topics);
-  name_lost_state(job, old, groups);
   add_unread_repartitions(groups, topics);
   const Ends markers = last_markers(old);
   for (const auto& [group, offsets] : groups) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -19,8 +20,11 @@ void name_loss(Job& job, std::string_view kind, std::string subject, std::string
 // job has named a loss so far that the request does not accept.
 rt::Task<bool> check_losses(Job* job, const OldCluster* old);
 
-// Names the groups that skip records of these topics, or that continue in them without their state.
-void name_group_losses(Job& job, const OldCluster& old, const RestoredTopics& topics);
+// Names the groups that skip records of these topics.
+void name_skipped_records(Job& job, const OldCluster& old, const RestoredTopics& topics);
+// Names and returns the groups that have read in these topics, and whose state was not tiered.
+std::set<base::GroupId> name_lost_state(Job& job, const OldCluster& old,
+                                        const RestoredTopics& topics);
 
 // Returns where the retention of a topic with these settings is about to make the partition start.
 rt::Task<base::Offset> start_after_retention(Job* job, std::string prefix,

@@ -1,6 +1,7 @@
 // Gives groups their offsets in the restored topics, between the restored starts and ends.
 #include <algorithm>
 #include <map>
+#include <set>
 #include <span>
 #include <utility>
 
@@ -219,7 +220,11 @@ rt::Task<std::map<base::GroupId, wire::ErrorCode>> fill_all(Job* job,
 
 rt::Task<> restore_offsets(Job* job, const OldCluster* old, const RestoredTopics* topics) {
   std::vector<Filling> fillings = fillings_of(*job, *old, *topics);
-  name_group_losses(*job, *old, *topics);
+  name_skipped_records(*job, *old, *topics);
+  const std::set<base::GroupId> stateless = name_lost_state(*job, *old, *topics);
+  std::erase_if(fillings, [&](const Filling& one) {
+    return !job->request().accept_loss && stateless.contains(one.group.group_id);
+  });
   const auto failed = co_await fill_all(job, std::move(fillings));
   for (const auto& [group, error] : failed) {
     job->alarm(word::kNotRestored, "group " + group.value(), filling_problem(error));
