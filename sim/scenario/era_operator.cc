@@ -266,7 +266,9 @@ std::optional<EraRestore> EraOperator::restore_into(EraSite& spare, const Restor
   restored.served = world_->read(spare);
   restored.with_aborted = world_->read(spare, false).records();
   // It has said so if no backup has offsets that fit the store.
-  const auto is_of_offsets = [](const auto& finding) { return finding.subject == "offsets"; };
+  const auto is_of_offsets = [](const auto& finding) {
+    return finding.subject == "offsets" && finding.kind == wire::tier_word::kBehind;
+  };
   const bool vouches = known != nullptr && !may_have_holes && client::is_safe(restored.response) &&
                        std::ranges::none_of(restored.response.findings, is_of_offsets);
   if (vouches && !rules_.after_restore(spare, restored.served.records(), *known, before)) {

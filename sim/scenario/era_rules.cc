@@ -88,9 +88,11 @@ bool EraRules::after_restore(const EraSite& site, const RecordSet& served, const
   const auto offsets = world_->ask(site, &offsets_of_billing);
   if (!offsets) return world_->fail("the job's offsets: " + offsets.error().message);
   for (const auto& [order, invoices] : bills_) {
-    if (!served.contains(order) || (invoices & absent).empty()) continue;
+    // Also those that were lost with their cluster.
+    const RecordSet undone = (invoices & known) - served;
+    if (!served.contains(order) || undone.empty()) continue;
     if (!offsets->empty() && offsets->front().offset > ledger.at(order).offset) {
-      return world_->fail("a restored job skips the work for " + ledger.text_of(invoices & absent));
+      return world_->fail("a restored job skips the work for " + ledger.text_of(undone));
     }
     world_->mark("restored job repeats its work");
   }

@@ -9,7 +9,7 @@
 
 namespace moldau::sim {
 
-inline constexpr std::array<std::string_view, 18> kEraMarks = {
+inline constexpr std::array<std::string_view, 17> kEraMarks = {
     "copy beside the original",
     "copy after the original",
     "cluster goes back",
@@ -20,7 +20,6 @@ inline constexpr std::array<std::string_view, 18> kEraMarks = {
     "transactions whole after a take-over",
     "leader begins from the store",
     "range given up as a finding advises",
-    "restored from the rescue folder",
     "drill beside a running owner",
     "take-over refused",
     "take-over by a copy that lacks only steps",
