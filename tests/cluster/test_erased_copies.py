@@ -64,10 +64,11 @@ def lists_are_read_as_people_save_them(cluster, folder):
     expect(not any(table(cluster, "listed").values()), table(cluster, "listed"))
     put(cluster, "listed", (0, "ann", "v"), (0, "b\u200bob", "v"))
     for key, shown in (("\ufeffann", "U+FEFF"), ("ann\r", "U+000D"), ("ann ", "U+0020"),
-                       ("ann\u00a0", "U+00A0")):
+                       ("ann\u00a0", "U+00A0"), ("m\udcfcller", "0xFC")):
         refused(cluster, shown, "listed", "b\u200bob", key, "--if-exists", "--execute")
     path.write_bytes("müller 0\n".encode("cp1252"))
-    refused(cluster, "0xFC", "listed", "--keys-file", path, "--if-exists", "--execute")
+    refused(cluster, "not UTF-8", "listed", "--keys-file", path, "--if-exists", "--execute",
+            status=2)
     path.write_bytes(b"\r\n")
     refused(cluster, "has no key", "listed", "--keys-file", path, "--execute", status=2)
     expect(table(cluster, "listed")["b\u200bob"] == "v", "a refused run has written a tombstone")

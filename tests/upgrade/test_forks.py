@@ -3,14 +3,12 @@
 from tests.cluster.erasing import COMPACTED, erase, remains
 from tests.lib.harness import MOLDAU, expect
 from tests.lib.regions import Region
-from tests.upgrade.releases import RELEASED, start_released
+from tests.upgrade.releases import RELEASED, restart_as, start_released
 
 
 def run_with(region, binary):
-    for node in region:
-        node.stop()
-        node.command[0] = binary
-    region.start()
+    region.binary = binary
+    restart_as(region, region[1], binary)
 
 
 def test_an_erasure_finds_the_forks_of_both_releases(folder):
