@@ -6,7 +6,6 @@
 
 #include "apis/share/share_waits.h"
 #include "rt/call.h"
-#include "rt/sleep.h"
 #include "share_leader/delayed_retention.h"
 #include "share_leader/loop_shares.h"
 #include "share_leader/share_partition.h"
@@ -20,12 +19,6 @@ namespace {
 
 using share_leader::LoopShares;
 using share_leader::ShareCounts;
-
-// The Java client fails an acknowledgement with UNKNOWN_SERVER_ERROR, without sending it, while it
-// waits to reconnect to a node that it still takes for the leader. Other brokers would tell it
-// better at once. A sole broker's port has to stay closed until the client has dropped its
-// metadata.
-constexpr base::Duration kSoleBrokerAbsenceMin = std::chrono::seconds(1);
 
 rt::Task<> add_counts(const LoopShares* shares, ShareCounts* sum) {
   shares->add_counts(*sum);
@@ -101,12 +94,6 @@ class ShareLeader final : public Feature, public ShareWaitSource {
   std::unique_ptr<PartitionFeature> for_partitions(ReplicaManager& replicas) override {
     return share_leader::make_delayed_retention(*broker_, replicas.loop().index());
   }
-  void stop() override {
-    leaves_members_ = shares_.sessions > 0 && broker_->image()->brokers().size() == 1;
-  }
-  rt::Task<> close() override {
-    if (leaves_members_) co_await rt::sleep_for(broker_->loop0(), kSoleBrokerAbsenceMin);
-  }
   rt::Task<> stop_on_loop(ApiContext* shard) override {
     shares_.of(*shard).stop();
     co_return;
@@ -149,7 +136,6 @@ class ShareLeader final : public Feature, public ShareWaitSource {
  private:
   BrokerServices* broker_;
   share_leader::NodeShares shares_;
-  bool leaves_members_ = false;
 };
 
 }  // namespace
