@@ -14,7 +14,7 @@ TAKES_LETTERS = ("--config", "errors.deadletterqueue.group.enable=true")
 def letters(cluster, topic, group):
     """(value, headers) of each, without the prefix of the letter's own headers."""
     done = cluster.run("consume", topic, "--from-beginning", "--exit", "--json", status=None)
-    found = [(letter["value"], {header["key"].removeprefix("__dlq.errors."): header["value"]
+    found = [(letter["value"], {header["name"].removeprefix("__dlq.errors."): header["value"]
                                 for header in letter["headers"]})
              for letter in map(json.loads, done.stdout.splitlines())]
     return [letter for letter in found if letter[1]["group"] == group]
