@@ -55,14 +55,14 @@ std::string oddity_of(std::string_view key) {
   return key.starts_with(' ') || key.ends_with(' ') ? "begins or ends with a blank (U+0020)" : "";
 }
 
-// Empty lines are no keys.
+// Blank lines are no keys.
 rt::Task<std::expected<std::vector<std::string>, std::string>> lines_of_keys_file(
     rt::Loop* loop, std::string path) {
   LineInput input = CO_TRY(LineInput::open(path, {.is_text = true}));
   std::vector<std::string> lines;
   while (lines.size() <= kErasedKeysMax && CO_TRY(co_await input.read_more(*loop))) {
     while (const std::optional<std::string_view> line = input.next_line()) {
-      if (!line->empty()) lines.emplace_back(*line);
+      if (!base::trim(*line).empty()) lines.emplace_back(*line);
     }
   }
   if (lines.empty()) co_return std::unexpected(input.name() + " has no key");
