@@ -109,12 +109,12 @@ def check_transactions(cluster):
             records=records)
         same(ask(node, "EndTxn", 3, committed=committed, **ids)["error_code"], 0)
     ann, = members(queue, node, "ann")
-    cluster.wait("the last marker is written", lambda: cluster.query(
-        "group", "describe", queue.name)[0]["partitions"][0]["end"] == 6)
     same(ann.fetch(), [(3, 4, 1)])
     same(batches_in(ann.entries[0]["records"]), [3])
     same(ann.acknowledge([(3, 4, ACCEPT)], epoch=-1), 0)
-    same(queue.start_offset(), 6)
+    cluster.wait("the last marker is passed",
+                 lambda: not ann.fetch(wait=0) and queue.start_offset() == 6)
+    ann.hang_up()
 
 
 def check_last_deliveries(cluster):

@@ -12,11 +12,11 @@ HOUR = 3_600_000
 
 
 def finish_all(member):
-    """Releases the record at offset 0, and accepts the others. Yields their number."""
+    """Accepts all records that come, and returns their number."""
     count, acks = 0, []
     while ranges := member.fetch(records=PAIRS, acks=acks, wait=200):
-        acks = [(first, last, ACCEPT if first else RELEASE) for first, last, _ in ranges]
-        count += sum(last - first + 1 for first, last, _ in ranges if first)
+        acks = [(first, last, ACCEPT) for first, last, _ in ranges]
+        count += sum(last - first + 1 for first, last, _ in ranges)
     return count
 
 
@@ -33,6 +33,8 @@ def test_a_rule_fires_at_the_limit_of_waiting_records(folder):
         queue = Queue(cluster, "work", 1, "moldau.share.order=key",
                       f"moldau.share.backoff.ms={HOUR}", f"moldau.share.backoff.max.ms={HOUR}")
         ann = Member(queue, port_of(node), "ann")
+        queue.append(batch(Record(b"fails", b"acme")))
+        expect(ann.fetch() and ann.acknowledge([(0, 0, RELEASE)]) == 0, "no record backs off")
         add_and_finish(8, 8 * PAIRS)
         expect(node.metric(PROBLEM) == 0, "it reports the limit too early")
         add_and_finish(4, RANGES_MAX - 1)
@@ -56,6 +58,6 @@ def test_a_rule_fires_at_the_limit_of_waiting_records(folder):
             return queue.lag() == 0
 
         cluster.wait("the queue is empty", work)
-        expect(len(set(rest)) == len(rest) == 24 * PAIRS - sum(done), f"{len(rest)} came")
+        expect(len(set(rest)) == len(rest) == 1 + 24 * PAIRS - sum(done), f"{len(rest)} came")
         cluster.run("group", "delete", "work")
         cluster.wait("the problem ends", lambda: node.metric(PROBLEM) == 0)
