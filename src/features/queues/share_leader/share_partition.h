@@ -73,8 +73,10 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   // so the state is compared with the coordinator's before the next delivery.
   void join();
   // Loads and reads what a fetch of so many records needs. It clears `may_read` when it reads.
-  // Without that it begins a read only while memory is ample.
-  [[nodiscard]] Outlook prepare(std::int64_t records, bool& may_read);
+  // Without that it begins a read only while memory is ample. `after`: where the batches end that
+  // the same response has of this partition.
+  [[nodiscard]] Outlook prepare(std::int64_t records, bool& may_read,
+                                base::Offset after = base::Offset(0));
   // When the member got its latest record, if it holds any and records wait for their key.
   [[nodiscard]] std::optional<base::Instant> holds_up_since(std::string_view member) const;
   // After a prepare() that has found bytes. Appends the batches.
@@ -129,7 +131,7 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
 
   // share_partition_reads.cc
   // The offset to deliver from, or else the unknown one. Lets the schedule learn meanwhile.
-  [[nodiscard]] std::optional<base::Offset> choose_offset(base::Offset end);
+  [[nodiscard]] std::optional<base::Offset> choose_offset(base::Offset after, base::Offset end);
   [[nodiscard]] share::Stretch stretch() const;
   [[nodiscard]] ReadTerms read_terms(base::Offset from, std::int64_t records) const;
   // An empty read when it has brought nothing. An error is what a fetch should be told, which may
@@ -222,6 +224,7 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   // that a key at a low offset does not take all of them.
   base::Offset cursor_{0};     // where the last read began
   base::Offset sweep_end_{0};  // the ready records ended here when the sweep began
+  bool read_unused_ = false;   // no record has been acquired from the last read
   std::string at_limit_as_;    // its name, while it is at its limit of waiting records
   base::Instant at_limit_until_;
   ScheduleCharge charge_;

@@ -47,13 +47,13 @@ Problem problem_of_read(wire::ErrorCode error) {
 // members, and so are the next ones of a key.
 std::int64_t records_to_read(const share::Deliveries& deliveries, const share::Rules& rules,
                              base::Offset from, std::int64_t asked) {
-  if (rules.ordered) return std::max(asked, 2 * rules.locks_max);
+  if (rules.ordered) return std::max(asked, 4 * rules.locks_max);
   return from >= deliveries.end() && !rules.delay ? std::max(asked, rules.locks_max) : asked;
 }
 
 }  // namespace
 
-Outlook SharePartition::prepare(std::int64_t records, bool& may_read) {
+Outlook SharePartition::prepare(std::int64_t records, bool& may_read, base::Offset after) {
   used_at_ = now();
   Partition* partition = look();
   if (phase_ == Phase::kUnloaded) {
@@ -72,7 +72,7 @@ Outlook SharePartition::prepare(std::int64_t records, bool& may_read) {
     }
   }
   for (int reads = 0;; ++reads) {
-    const std::optional<base::Offset> from = choose_offset(end);
+    const std::optional<base::Offset> from = choose_offset(after, end);
     if (!from || *from >= end || barren_ == share::Offsets{*from, end}) return {};
     if (from == deliveries_->unknown_offset()) return {.busy = learning_};
     if (sifting_) return {.busy = true};
@@ -92,19 +92,26 @@ Outlook SharePartition::prepare(std::int64_t records, bool& may_read) {
   }
 }
 
-std::optional<base::Offset> SharePartition::choose_offset(base::Offset end) {
-  std::optional<base::Offset> next = deliveries_->next_offset(cursor_);
-  if (!next || !is_scheduled()) return next;
+// A response's batches ascend, so it is fullest when it begins at the lowest record. It begins
+// higher to use a read that no fetch has used, and while the lowest record is far below.
+std::optional<base::Offset> SharePartition::choose_offset(base::Offset after, base::Offset end) {
+  constexpr std::int64_t kFarWindows = 8;
+  const std::optional<base::Offset> lowest = deliveries_->next_offset();
+  if (!lowest || !is_scheduled()) return lowest;
   const std::optional<base::Offset> unknown = deliveries_->unknown_offset();
-  if (next != unknown) {
-    const bool in_sweep = cursor_ <= *next && *next < sweep_end_;
-    if (in_sweep || reading_ || ahead_.stretch().offsets.contains(*next)) return next;
-    next = deliveries_->next_offset();
-    cursor_ = next.value_or(cursor_);
+  if (lowest != unknown) {
+    const base::Offset from = std::max(cursor_, after);
+    const base::Offset next = deliveries_->next_offset(from).value_or(*lowest);
+    const bool sweeps = after > base::Offset(0) || read_unused_ || reading_ ||
+                        cursor_ - *lowest > kFarWindows * settings_->rules.locks_max;
+    if (sweeps && next >= from && (next < sweep_end_ || ahead_.stretch().offsets.contains(next))) {
+      return next;
+    }
+    cursor_ = std::min(cursor_, *lowest);
     sweep_end_ = deliveries_->ready_end();
   }
   if (unknown && *unknown < end) learn_soon({*unknown, end});
-  return next;
+  return lowest;
 }
 
 share::Stretch SharePartition::stretch() const {
@@ -180,6 +187,7 @@ void SharePartition::set_read(ReadAhead read) {
   ahead_ = std::move(read);
   cursor_ = ahead_.stretch().offsets.first;
   sifted_ = false;
+  read_unused_ = true;
   ahead_used_at_ = now();
   hold_.set(ahead_.size());
   if (next_look() < sleeps_until_) work_.notify_all();

@@ -198,7 +198,7 @@ void ShareWork::acquire(SharePartition& partition, ShareItem& item) {
     // Each time, since a look at the clock between two acquisitions may finish a record.
     if (got.records > 0) item.fence = partition.fence(item.fence ? item.fence : item.acknowledged);
     if (got.complete || left_.records_max <= 0) return;
-    if (partition.prepare(left_.records_max, may_read).bytes == 0) return;
+    if (partition.prepare(left_.records_max, may_read, left_.from).bytes == 0) return;
   }
 }
 
