@@ -35,6 +35,7 @@ class TopicModel:
         # The numbers of records that some region has deleted, and of those that a rebuilt one
         # could get from no other.
         self.deleted, self.gone = set(), collections.defaultdict(set)
+        self.rebuilt_after = collections.Counter()  # the last number before that, by region
 
     def look(self, region):
         # A read fails if retention overtakes it.
@@ -61,6 +62,7 @@ class TopicModel:
         """Its topic is empty, and owes the records that no region has trimmed."""
         self.logs[region].clear()
         self.gone[region] |= self.deleted
+        self.rebuilt_after[region] = max(self.writes, default=0)
         for partition in range(PARTITIONS):
             self.trimmed[region, partition] = 0
 

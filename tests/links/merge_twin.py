@@ -240,7 +240,9 @@ class Twin:
                        if model.writes[each].region == there.name]
                 is_trim = model.trimmed[there.name, stop["partition"]] > stop["first_offset"]
                 # A link cannot see that a deleted range had only the source's copies.
-                expect(stop["kind"] == "gap" and (is_trim or not own),
+                # Nor can a new link tell a trim from an expiry before its first fetch.
+                is_early = model.retention and max(own, default=0) <= model.rebuilt_after[here.name]
+                expect(stop["kind"] == "gap" and (is_trim or is_early or not own),
                        f"{topic} in {here.name} has stopped without need: {stop} of {there.name}")
                 cause = "trimmed" if is_trim else "expired"
                 self.counts[f"stops at {cause} {'records' if own else 'copies'}"] += 1

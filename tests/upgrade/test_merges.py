@@ -109,7 +109,7 @@ def test_a_writer_does_not_become_the_mirror_of_a_region_that_merges_it(folder):
         uk.link_from(eu, "t")
         uk.wait_for_no_lag("eu", "t")
         uk.run("link", "delete", "eu")
-        uk.run("link", "failover", "eu")
+        uk.run("link", "failover", "eu", "--take-over")
         uk.write("t", ["own"])
         uk.link_from(eu, "t", mode="merge")
         uk.wait_for_no_lag("eu", "t")

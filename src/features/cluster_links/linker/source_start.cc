@@ -136,8 +136,10 @@ rt::Task<Pulled<Deletion>> judge_gap(client::Cluster* source, PullRef pull, stor
   facts.retention_ms = log->options().retention_time.count();
   facts.retention_bytes = log->options().retention_bytes;
   // An import or a late event may be older than the records before it, which expire first.
-  if (!first.empty() && !record::Origin::of(first.front().header()))
-    facts.first_age_ms = age(std::max(first.front().header().max_timestamp, pull->last.time));
+  const auto written = std::ranges::find_if(
+      first, [](const record::BatchView& one) { return !record::Origin::of(one.header()); });
+  if (written != first.end())
+    facts.first_age_ms = age(std::max(written->header().max_timestamp, pull->last.time));
   if (links::has_expired(facts)) co_return kFinished;
   if (facts.retention_bytes >= 0 && may_hold(facts.retention_bytes, first, check.shown.end))
     facts.source_bytes = co_await size_on_disk(

@@ -94,8 +94,10 @@ class LinkTeller {
     ToldTopic told;
     told.name = topic.topic().name;
     // The link may have been created again in the other mode.
-    const bool merges =
-        topic.link() != link_->name || (link_->merges() && topic.peer(link_->name).has_value());
+    const bool is_refused = topic.state() == config::LinkState::kOpen && note != nullptr &&
+                            note->state == word::kRefused;
+    const bool merges = topic.link() != link_->name ||
+                        (link_->merges() && (is_refused || topic.peer(link_->name).has_value()));
     told.state = word_of(topic, merges);
     // A producer that came to such a leader would get an error that ends it.
     if (told.state == word::kPromoted && reports_->lag_behind(topic)) told.state = word::kPromoting;
