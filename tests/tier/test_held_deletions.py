@@ -40,7 +40,8 @@ def test_an_original_loses_nothing_to_a_copy_at_its_own_place(folder):
         owed = site.tier("check", status=1)
         go_back(site, original)
         wait_until_read_only(site)
-        expect("table-0" in refused_take_over(site), "the copy's record is not named")
+        lacks = refused_take_over(site)
+        expect("table-0" in lacks, lacks)
         for topic in topics:
             expect(site.read(topic) == HISTORY, f"the original has lost records of {topic}")
         expect(all(found(owed, "owed", topic) for topic in ("deleted", "trimmed", "off")), owed)

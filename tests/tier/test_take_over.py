@@ -140,6 +140,22 @@ def test_a_copy_cannot_delete_its_way_to_the_store(folder):
 
 
 @guards("one-owner")
+def test_a_cluster_that_has_moved_to_other_machines_takes_over(folder):
+    with Site(folder, "main") as main, twin(folder, main) as moved:
+        fill(main, "orders", "spare")
+        stop(main)
+        copy_disks(main, moved)
+        moved.start()
+        wait_until_read_only(moved)
+        moved.run("topic", "delete", "spare")
+        moved.write("orders", ["own"])
+        moved.take_over()
+        moved.tier("check", "--read-all")
+        expect(moved.read("orders") == [*HISTORY, "own"], moved.read("orders"))
+        expect(not (main.store / f"{main.id}.rescued").exists(), "records were set aside")
+
+
+@guards("one-owner")
 def test_a_quorum_that_has_lost_only_steps_takes_over(folder):
     with Site(folder, "main", ["controller", "broker"]) as site:
         fill(site, "orders")

@@ -1,6 +1,7 @@
 #include "backup/copy_lag.h"
 
 #include <algorithm>
+#include <chrono>
 #include <ranges>
 #include <utility>
 
@@ -263,9 +264,17 @@ config::Values settings_that_keep(const config::Values& here, const config::Valu
 }
 
 rt::Task<Outcome<bool>> is_behind_store(Job* job) {
-  StoreComparison comparison{.job = job, .image = job->node()->image()};
-  const Outcome<void> compared = co_await comparison.run();
-  if (comparison.lacks.empty() && !compared) co_return std::unexpected(compared.error());
+  const base::Instant deadline = job->loop().now() + job->patience();
+  StoreComparison comparison;
+  Outcome<void> compared;
+  // The era as a copy may just have begun, and with it an election of each partition.
+  do {
+    comparison = {.job = job, .image = job->node()->image()};
+    compared = co_await comparison.run();
+  } while (!compared && co_await job->pause(deadline, std::chrono::seconds(1)));
+  if (comparison.lacks.empty() && !compared) {
+    co_return std::unexpected("the store was not taken over: " + compared.error());
+  }
   for (const auto& [subject, text] : comparison.lacks) job->alarm(word::kBehind, subject, text);
   co_return !comparison.lacks.empty();
 }

@@ -129,16 +129,12 @@ rt::Task<Outcome<bool>> take_over_store(Job* job) {
       }
       continue;
     }
-    if (barred && !base::planted(base::PlantedBug::kOlderDisksTakeOver)) {
-      const Outcome<bool> behind = co_await is_behind_store(job);
-      if (!behind) {
-        problem = "the store was not taken over: " + behind.error();
-        continue;
-      }
-      if (*behind) {
-        job->alarm(word::kStore, job->store()->url(), how_to_replace_older_disks(*job));
-        co_return false;
-      }
+    // A cluster that has only moved has each step, and so all that a step has followed.
+    const bool lacks_steps =
+        sides.own && sides.own->is_copy && !base::planted(base::PlantedBug::kOlderDisksTakeOver);
+    if (lacks_steps && CO_TRY(co_await is_behind_store(job))) {
+      job->alarm(word::kStore, job->store()->url(), how_to_replace_older_disks(*job));
+      co_return false;
     }
     job->begin_phase("taking over the store");
     const auto begun = co_await (barred ? eras.begin(sides, false) : eras.confirm(sides.own));
