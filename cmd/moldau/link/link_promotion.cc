@@ -303,13 +303,14 @@ void print_cut(const client::FailoverClaims& claims) {
               << escaped(failed.side_topic) << ".\n";
   }
   if (whole == std::ssize(claims.promoted)) {
-    std::cout << "They end at a cut: in them each transaction is whole or absent"
-              << (claims.copies_no_groups || !claims.groups_left_out.empty()
-                      ? ""
-                      : ", with the offsets that the link copies")
-              << ".\nA group that commits outside of transactions may read records again. It may "
-                 "also be ahead of output that is lost or set aside, if it has members here, is a "
-                 "share group, or writes a topic whose mirror was stopped.\n";
+    std::cout
+        << "They end at a cut: in them each transaction is whole or absent"
+        << (claims.copies_no_groups || !claims.groups_left_out.empty()
+                ? ""
+                : ", with the offsets that the link copies")
+        << ".\nA group that commits outside of transactions may read records again. It may "
+           "also be ahead of output that is lost or set aside, if it has members here or is a "
+           "share group.\n";
     return;
   }
   std::cout << "Without a cut a transaction may have survived in only some of its partitions.\n"
