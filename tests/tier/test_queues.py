@@ -53,6 +53,26 @@ def test_share_groups_begin_are_reset_and_are_overtaken_in_the_store(folder):
 
 
 @guards("tier", "queue")
+def test_the_store_keeps_jobs_until_their_delay_has_passed(folder):
+    def first_kept(topic):
+        return cold.numbers_in(
+            site.run("consume", topic, "--from-beginning", "--exit", "-n", 1).stdout)
+
+    with Site(folder, "site", 1, QUEUES) as site:
+        for topic in "jobs", "unread":
+            cold.fill(site, topic)
+        site.run("group", "reset", "later", "--share", "--topic", "jobs", "--to", "beginning",
+                 "--execute")
+        set_group(site, "later", moldau_share_delay_ms=1000 * 86_400_000)
+        for topic in "jobs", "unread":
+            site.run("config", "set", "topic", topic, "retention.ms=1000", "local.retention.ms=1")
+        site.wait("retention has run", lambda: first_kept("unread") != [0])
+        expect(first_kept("jobs") == [0], "a delayed job is deleted")
+        set_group(site, "later", moldau_share_delay_ms=-1)
+        site.wait("the delay spares them no more", lambda: first_kept("jobs") != [0])
+
+
+@guards("tier", "queue")
 def test_a_queue_waits_for_the_store_and_then_redelivers_and_writes_letters(folder):
     verbs = {3: "release,accept", 4: "reject", 150: "release"}
     with cold.far_site(folder, 1, QUEUES) as (site, proxy):
