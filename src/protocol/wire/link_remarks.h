@@ -21,12 +21,14 @@ inline constexpr std::string_view kGroupsGone =
 // Before release 4.1, Apache Kafka cannot list the groups that have settings.
 inline constexpr std::string_view kSettingsUnlisted =
     "The link knows the settings only of share groups.";
+// Each cluster chooses its brokers' min.insync.replicas.
+inline constexpr std::string_view kDefaultOfSource = " by default at the source.";
 
 // Reports whether a switchover may go on in spite of an entry of `groups_left` or `state_left`.
 [[nodiscard]] inline bool is_harmless(std::string_view reason) {
-  return std::ranges::any_of(
-      std::array{kNotShortened, kDeliveredAgain, kOnlyAtFailover, kGroupsGone, kSettingsUnlisted},
-      [reason](std::string_view phrase) { return reason.contains(phrase); });
+  return std::ranges::any_of(std::array{kNotShortened, kDeliveredAgain, kOnlyAtFailover,
+                                        kGroupsGone, kSettingsUnlisted, kDefaultOfSource},
+                             [reason](std::string_view phrase) { return reason.contains(phrase); });
 }
 
 // One of `cut_doubts`.

@@ -145,7 +145,7 @@ MirroredTopics LinkManager::mirrored(const Round& round,
 }
 
 rt::Task<> LinkManager::look_for_late_records(Round* round) {
-  if (loop_->now() < next_late_look_) co_return;
+  if (!checking_ && loop_->now() < next_late_look_) co_return;
   std::vector<base::TopicName> names;
   std::int64_t partitions = 0;
   for (const links::SourceTopic& source : round->topics) {

@@ -358,9 +358,12 @@ std::vector<std::string> setting_remarks(const Situation& situation, const LinkS
   }
   const std::string there = setting_in(source.settings, kMinInSync);
   if (base::parse_integer(here) < base::parse_integer(there) && !lists_setting(own, kMinInSync)) {
-    remarks.push_back("min.insync.replicas is " + here + " here and " + there +
-                      " at the source. To keep it, run here: moldau config set topic " +
-                      mirror.name() + " min.insync.replicas=" + there);
+    const std::string_view where = source.defaulted.contains(kMinInSync)
+                                       ? wire::link_remark::kDefaultOfSource
+                                       : " at the source.";
+    remarks.push_back("min.insync.replicas is " + here + " here and " + there + std::string(where) +
+                      " To keep it, run here: moldau config set topic " + mirror.name() +
+                      " min.insync.replicas=" + there);
   }
   return remarks;
 }
