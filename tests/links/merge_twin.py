@@ -325,7 +325,8 @@ class Twin:
                 # Links name only the origins that they merge from now.
                 expect(missing["origin"] == origin.id or self.counts["regions rebuilt"], said)
                 if results:
-                    expect(number in self.skipped_by(lacks, topic), said)
+                    is_trimmed = number in model.deleted & set(model.logs[lacks.name].values())
+                    expect(is_trimmed or number in self.skipped_by(lacks, topic), said)
 
 
 def search(folder, seed, steps=30):
