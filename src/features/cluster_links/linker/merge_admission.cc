@@ -60,19 +60,24 @@ rt::Task<Founders> admit_sources(LocalCluster* local_cluster, client::Cluster* s
   const FilledTopics here = co_await which_have_records(local_cluster->client().get(), tables);
   auto told =
       co_await source->call_any<wire::VisitSourceResponse>(request, source->default_deadline());
+  // The source lists the topics that it refuses last.
+  std::map<base::TopicName, wire::VisitSourceResponse::Topic*> answers;
+  for (std::size_t i = 0; told && i < told->topics.size(); ++i)
+    answers[told->topics[i].name] = &told->topics[i];
   const broker::ImagePtr newest = local_cluster->broker().image();
   for (std::size_t i = 0; i < pairs.size(); ++i) {
     auto& [local, topic] = pairs[i];
     const auto now = links::LocalTopic::find(*newest, local.name());
-    if (!told || i >= told->topics.size() || !now || now->step() != local.step()) {
+    wire::VisitSourceResponse::Topic* answer = answers[topic.name];
+    if (answer == nullptr || !now || now->step() != local.step()) {
       (*plans)[topic.name] = postponed_admission("");
-    } else if (told->topics[i].error_code != wire::ErrorCode::kNone) {
+    } else if (answer->error_code != wire::ErrorCode::kNone) {
       // The visit that follows reports the error.
-      (*plans)[topic.name] = postponed_admission(told->topics[i].error_message);
+      (*plans)[topic.name] = postponed_admission(answer->error_message);
     } else if (topic.compacted() && !(here.contains(topic.name) && there.contains(topic.name))) {
       (*plans)[topic.name] = postponed_admission("A leader has not told its offsets.");
     } else {
-      links::take_visit(topic, told->topics[i], request.topics[i], request.cluster_id, true);
+      links::take_visit(topic, *answer, request.topics[i], request.cluster_id, true);
       const links::Filled filled{.here = topic.compacted() && here.at(topic.name),
                                  .at_source = topic.compacted() && there.at(topic.name)};
       auto founder = links::admit_source(local, topic, filled);
