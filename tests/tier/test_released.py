@@ -8,6 +8,9 @@ from tests.lib.harness import expect, guards
 from tests.tier.released.make_site import ORDERS, PRICES, SETTINGS, archive_of
 from tests.tier.sites import Site
 
+# Releases before 0.9.0 took no cuts, so their transactions can be torn.
+NO_CUT = "--accept-loss"
+
 
 def unpack(folder, commit):
     with tarfile.open(archive_of(commit)) as archive:
@@ -55,7 +58,7 @@ def test_a_node_of_7b8dc9ff_opens_with_its_store(folder):
 
 @guards("upgrade", "restore")
 def test_a_store_of_7b8dc9ff_is_restored(folder):
-    expect_it_is_restored(folder, "7b8dc9ff")
+    expect_it_is_restored(folder, "7b8dc9ff", NO_CUT)
 
 
 @guards("upgrade", "tier")
@@ -65,7 +68,7 @@ def test_a_node_of_ed7885bb_opens_with_its_store(folder):
 
 @guards("upgrade", "restore")
 def test_a_store_of_ed7885bb_is_restored(folder):
-    expect_it_is_restored(folder, "ed7885bb")
+    expect_it_is_restored(folder, "ed7885bb", NO_CUT)
 
 
 @guards("upgrade", "tier")
@@ -75,7 +78,7 @@ def test_a_node_of_4e1cc0ea_opens_with_its_store(folder):
 
 @guards("upgrade", "restore")
 def test_a_store_of_4e1cc0ea_is_restored(folder):
-    expect_it_is_restored(folder, "4e1cc0ea")
+    expect_it_is_restored(folder, "4e1cc0ea", NO_CUT)
 
 
 @guards("upgrade", "tier")
@@ -86,7 +89,7 @@ def test_a_node_of_0d8c2718_opens_with_its_store(folder):
 
 @guards("upgrade", "restore")
 def test_a_store_of_0d8c2718_is_restored(folder):
-    expect_it_is_restored(folder, "0d8c2718")
+    expect_it_is_restored(folder, "0d8c2718", NO_CUT)
 
 
 @guards("upgrade", "tier")

@@ -232,7 +232,7 @@ def test_a_restore_names_an_heir_and_acls_that_nothing_enforces(folder):
         result = new.restore(old, status=1)
         expect("no authorizer" in found(result, "not-restored", "ACLs")[0], result)
         expect("orders" not in new.topics(), "the records are open to everybody")
-        result = new.restore(old, "--topic", "orders")
+        result = new.restore(old, "--topic", "orders", "--accept-loss")
         expect(heir.id in found(result, "note", "orders")[0], result)
 
 
@@ -302,7 +302,7 @@ def test_a_transaction_without_its_marker_is_aborted_and_named(folder):
         finally:
             second.communicate()
         expect("from offset 1" in found(result, "transaction", "orders-0")[0], result)
-        expect(found(result, "changed", "group g") and committed(new, "g") == {("orders", 0): 2},
+        expect(found(result, "changed", "group g") and committed(new, "g") == {("orders", 0): 0},
                result)
         new.write("orders", ["new"], "--transactional-id", "first")
         new.wait("the marker is written",

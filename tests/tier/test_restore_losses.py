@@ -76,7 +76,7 @@ def test_a_restore_refuses_a_topic_whose_uploads_had_stopped(folder):
             prefix.unlink()
     with Site(folder, "new") as new:
         new.restore(old, "--topic", "clicks")
-        losses = refused(new, old, "--take-over", "--force")
+        losses = refused(new, old)
         expect(losses == {("behind", "orders-0"), ("behind", "offsets")}, losses)
         expect(new.read("orders") == ORDERS[:5], "the uploaded orders")
 

@@ -43,10 +43,10 @@ def add_rules(cluster, *options):
     expect(take_reminders(cluster, 1) == ["done"], "a reminder has come early")
 
 
-def expect_protection(cluster, has_locks):
+def expect_protection(cluster):
     for topic, holds in HOLDS.items():
         found = cluster.query("topic", "describe", topic)[0]["retention"]
-        is_locked = has_locks and not holds
+        is_locked = not holds
         expect((found["holds"], found["min_ms"], found["locked"], found["lock_ends"] is not None) ==
                (holds, -1 if holds else KEPT_MS, is_locked, is_locked and topic == "ending"),
                f"{topic} has {found}")
@@ -75,8 +75,8 @@ def expect_the_queue(cluster, finished):
 
 
 def expect_rules(cluster, is_restored=False):
-    """A restore brings no lock, and of a share group only the start offset."""
-    expect_protection(cluster, has_locks=not is_restored)
+    """Of a share group, a restore brings only the start offset."""
+    expect_protection(cluster)
     expect_the_queue(cluster, finished=not is_restored)
 
 
