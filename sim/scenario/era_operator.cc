@@ -217,7 +217,8 @@ wire::ManageTierResponse EraOperator::run(const EraSite& site,
 
 std::optional<wire::ManageTierResponse> EraOperator::sync(const EraSite& site) {
   auto response = run(site, client::tier_request(wire::TierCommand::kSync, kEraJobPatience));
-  if (client::is_safe(response) && !rules_.after_sync(site)) return std::nullopt;
+  // A broker may still serve a range that was given up, from its cache.
+  if (!may_have_holes && client::is_safe(response) && !rules_.after_sync(site)) return std::nullopt;
   return response;
 }
 
