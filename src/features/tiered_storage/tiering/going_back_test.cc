@@ -272,6 +272,36 @@ TEST(TieredLog, ACopyThatHasTrimmedAllDoesNotTrimTheOriginalsRecords) {
   }));
 }
 
+// The disk has the offsets below 2, and the store also a transaction at 2 and 3.
+Offset end_of_older_disk(const config::Era& era) {
+  World world;
+  Replica original(world);
+  Replica older(world);
+  const base::ProducerId producer(7);
+  original.fill(2);
+  older.follow(original, Offset(2));
+  original.append(
+      {.key = "k", .value = "v", .producer = producer, .sequence = 0, .transactional = true});
+  original.end_transaction(producer, true);
+  EXPECT_TRUE(original.sync());
+  older.restart(true);
+  older.epoch = era.first_epoch + 1;
+  older.tier().update(older.tier().settings(), {.judged = true, .ownership = {.era = era}});
+  Facts facts = older.facts();
+  facts.era_epoch = era.first_epoch;
+  EXPECT_TRUE(older.run(older.tiered().catch_up(facts, Look::kTry)));
+  return older.log().end_offset();
+}
+
+// Guards: one-owner
+TEST(TieredLog, OnlyADiskThatPassesForTheOriginalTakesTheStoresNewerRecords) {
+  const LeaderEpoch later(1'000'000);
+  EXPECT_EQ(end_of_older_disk({.first_epoch = later, .is_copy = true}), Offset(2));
+  EXPECT_EQ(end_of_older_disk({.first_epoch = later}), Offset(2));
+  // A marker ends what it knows of the producer, whose epochs will be given out again.
+  EXPECT_EQ(end_of_older_disk({}), Offset(5));
+}
+
 void expect_no_erased_key_from_copy(LeaderEpoch epoch_of_copy, const std::string& first_key) {
   World world;
   Replica later(world);

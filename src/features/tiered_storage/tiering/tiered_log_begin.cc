@@ -124,6 +124,12 @@ bool stays_as_it_is(const Tier& tier, const tier::Manifest& stored) {
          stored.leader_epoch != base::kNoLeaderEpoch;
 }
 
+// The former owner has uploaded more since the take-over compared them, and maybe not everywhere.
+bool was_overtaken(const storage::Log& log, const tier::Manifest& stored, const Facts& facts) {
+  return !log.lost_from() && stored.leader_epoch != base::kNoLeaderEpoch &&
+         config::begins_between(facts.era_epoch, stored.leader_epoch, facts.epoch);
+}
+
 bool can_begin_from(const Stored& stored, const Facts& facts) {
   const tier::State state = stored.manifest.state;
   return stored.version && !is_of_removed_tier(stored.manifest, facts.switches.value_or(0)) &&
@@ -197,12 +203,9 @@ rt::Task<TieredLog::Done> TieredLog::compare_and_begin(Visit* visit, Look* look)
   if (shorter) *look = Look::kMust;
   // It has taken records since its start, while the store was away: they are nowhere else.
   const bool has_grown = shorter && clean && log_->end_offset() > opened_end_;
-  // The former owner has uploaded more since the take-over compared them, and maybe not everywhere.
-  const bool was_overtaken =
-      shorter && clean && !log_->lost_from() && found.leader_epoch != base::kNoLeaderEpoch &&
-      config::begins_between(visit->facts.era_epoch, found.leader_epoch, visit->facts.epoch);
-  const bool went_on =
-      has_grown || was_overtaken || has_trimmed_its_witnesses(*log_, found, visit->facts);
+  const bool went_on = has_grown ||
+                       (shorter && clean && was_overtaken(*log_, found, visit->facts)) ||
+                       has_trimmed_its_witnesses(*log_, found, visit->facts);
   const bool acknowledged = clean || visit->facts.sole;
   const Copies copies{&tier_->loop(), log_, &visit->store(), &found};
   const bool may_begin = usable && !stays_as_it_is(*tier_, found);
