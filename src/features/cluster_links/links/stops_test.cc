@@ -171,6 +171,22 @@ TEST_F(LinkStops, AFormerWriterSavesAllThatItTookSinceItLostRecords) {
   EXPECT_EQ(local().get(config::kLinkEndsKey), "60,4");
 }
 
+TEST_F(LinkStops, ARestoredMirrorDoesNotRepeatTheIdOfItsEarlierTerm) {
+  make_mirror();
+  store(forced_step(local(), LinkState::kClosing));
+  put(config::kLinkEndsKey, "60,4");
+  const PromotionHistory former =
+      PromotionHistory(Term{.id = source_.to_string()})
+          .followed_by({.id = id_.to_string() + "/" + std::to_string(local().step())})
+          .followed_by({.id = source_.to_string() + "/7"});
+  TopicState next = local().stored();
+  former.store(next);
+  store(local().change_to(next));
+  next = local().next_step(Open{});
+  note_new_term(next, {.image = &delta_.image()}, local());
+  EXPECT_FALSE(former.place_of(next.history.term).has_value());
+}
+
 TEST_F(LinkStops, ProducersAreJudgedByTheOwnClockIfTheFormerWritersIsAhead) {
   using base::Timestamp;
   make_mirror();

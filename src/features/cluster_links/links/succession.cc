@@ -104,8 +104,13 @@ void note_new_term(TopicState& next, const Situation& situation, const LocalTopi
   const PromotionHistory before = promotion_history_of(situation, topic);
   if (next.history.promotion && before.last().began >= situation.now)
     next.history.promotion->own_time = situation.now;
+  // A cluster that has gone back to a backup repeats its steps. With one id for two terms, each of
+  // two clusters would take the other for its successor.
+  std::string id;
+  for (std::int64_t step = topic.step(); id.empty() || before.place_of(id); ++step)
+    id = topic.id().to_string() + "/" + std::to_string(step);
   before
-      .followed_by({.id = topic.id().to_string() + "/" + std::to_string(topic.step()),
+      .followed_by({.id = std::move(id),
                     .writer = situation.cluster_id,
                     .began = situation.now,
                     .starts = std::move(starts)})
