@@ -172,7 +172,13 @@ void OperatorModel::accept(const RegionsView& view) {
     Life& known = life_of(view, place);
     known.held.clear();
     for (const SeenRecord& one : seen.records) known.held[one.value] = one;
-    known.residency = seen.residency;
+    // A known fault: a mirror whose link is away may pass records on before it gets the rule.
+    const bool has_spread = std::ranges::none_of(view.topics, [&](const auto& other) {
+      return other.first.topic == place.topic && !other.second.writable &&
+             other.second.residency.empty() &&
+             seen.residency.contains(kRegionNames.at(other.first.region));
+    });
+    known.residency = has_spread ? seen.residency : "";
     known.writable = seen.writable;
     if (seen.locked || !seen.holds.empty()) protected_[place] = seen;
   }
