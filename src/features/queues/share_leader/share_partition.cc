@@ -205,7 +205,10 @@ share::Acquisition SharePartition::acquire(const share::AcquireTerms& terms,
                                            base::ByteChain& records) {
   const std::uint64_t version = deliveries_->version();
   share::Acquisition acquisition = deliveries_->acquire(stretch(), terms);
-  if (acquisition.records > 0) read_unused_ = false;
+  if (acquisition.records > 0) {
+    read_unused_ = false;
+    acquired_from_ = acquisition.ranges.front().offsets.first;
+  }
   ahead_.append_batches(acquisition.batches, records);
   ahead_used_at_ = now();
   const base::Offset next = deliveries_->next_offset(cursor_).value_or(deliveries_->end());

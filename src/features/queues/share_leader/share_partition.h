@@ -141,8 +141,12 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   std::optional<Problem> keep_read(const ReadTerms& terms, ReadOutcome outcome);
   void set_read(ReadAhead read);
   void drop_read();
-  // True when the next offset has been read; otherwise a task may be reading it.
-  bool read_now(Partition& partition, const ReadTerms& terms, bool on_loop, bool& may_read);
+  // True when the next offset has been read; otherwise a task may be reading it. `continues`: the
+  // response has records of the last read.
+  bool read_now(Partition& partition, ReadTerms terms, bool on_loop, bool continues,
+                bool& may_read);
+  // Where a task reads for a response that ends before `next`. Nothing to keep the last read.
+  [[nodiscard]] std::optional<base::Offset> read_for_next_round(base::Offset next);
   static rt::Task<> read_later(std::shared_ptr<SharePartition> self, ReadTerms terms,
                                std::uint64_t load);
   // Gives the deliveries the keys and timestamps of the first of these offsets, if they have room.
@@ -222,10 +226,12 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
 
   // With order or delay, records that are ready may lie far apart. The reads sweep over them, so
   // that a key at a low offset does not take all of them.
-  base::Offset cursor_{0};     // where the last read began
-  base::Offset sweep_end_{0};  // the ready records ended here when the sweep began
-  bool read_unused_ = false;   // no record has been acquired from the last read
-  std::string at_limit_as_;    // its name, while it is at its limit of waiting records
+  base::Offset cursor_{0};         // where the last read began
+  base::Offset sweep_end_{0};      // the ready records ended here when the sweep began
+  bool read_unused_ = false;       // no record has been acquired from the last read
+  base::Offset acquired_from_{0};  // of the last acquisition
+  base::Instant next_sweep_;
+  std::string at_limit_as_;  // its name, while it is at its limit of waiting records
   base::Instant at_limit_until_;
   ScheduleCharge charge_;
   bool learning_ = false;

@@ -24,6 +24,10 @@ constexpr std::int64_t kOutlineRecordsMax = 1 << 16;
 // A schedule learns when it has room for a sixteenth more, or for so many runs. Otherwise each
 // finished record would cost a read.
 constexpr std::size_t kLearnedRunsMin = 1 << 14;
+// Ready records that lie so many times the limit of locks apart do not advance together.
+constexpr std::int64_t kFarWindows = 8;
+// Ready records just beyond the last read get a read of their own at most so often.
+constexpr base::Duration kSweepPause = std::chrono::milliseconds(100);
 // A stored range and the gap before it, in the memory of runs.
 constexpr std::size_t kRunsOfRange = 3;
 
@@ -78,7 +82,8 @@ Outlook SharePartition::prepare(std::int64_t records, bool& may_read, base::Offs
     if (sifting_) return {.busy = true};
     const std::int64_t wanted = records_to_read(*deliveries_, settings_->rules, *from, records);
     if (!ahead_.stretch().offsets.contains(*from) &&
-        !read_now(*partition, read_terms(*from, wanted), reads < kReadsInARowMax, may_read)) {
+        !read_now(*partition, read_terms(*from, wanted),
+                  reads<kReadsInARowMax, after> base::Offset(0), may_read)) {
       return {.busy = reading_};
     }
     if (sifts()) return {.busy = true};
@@ -95,7 +100,6 @@ Outlook SharePartition::prepare(std::int64_t records, bool& may_read, base::Offs
 // A response's batches ascend, so it is fullest when it begins at the lowest record. It begins
 // higher to use a read that no fetch has used, and while the lowest record is far below.
 std::optional<base::Offset> SharePartition::choose_offset(base::Offset after, base::Offset end) {
-  constexpr std::int64_t kFarWindows = 8;
   const std::optional<base::Offset> lowest = deliveries_->next_offset();
   if (!lowest || !is_scheduled()) return lowest;
   const std::optional<base::Offset> unknown = deliveries_->unknown_offset();
@@ -133,18 +137,41 @@ ReadTerms SharePartition::read_terms(base::Offset from, std::int64_t records) co
           .first_bytes_max = AnswerBudget::kBatchBytesUsual};
 }
 
-bool SharePartition::read_now(Partition& partition, const ReadTerms& terms, bool on_loop,
+// The next round needs the successors of the records that were just acquired. A read that began
+// at `next` would lack most of them, and split each round into two small responses.
+std::optional<base::Offset> SharePartition::read_for_next_round(base::Offset next) {
+  const share::Offsets read = ahead_.stretch().offsets;
+  if (!settings_->rules.ordered || !read.contains(acquired_from_) ||
+      next - acquired_from_ > kFarWindows * settings_->rules.locks_max) {
+    return next;
+  }
+  if (now() >= next_sweep_) {
+    next_sweep_ = now() + kSweepPause;
+    return next;
+  }
+  if (acquired_from_ - read.first <= read.size() / 8) return std::nullopt;
+  return acquired_from_;
+}
+
+bool SharePartition::read_now(Partition& partition, ReadTerms terms, bool on_loop, bool continues,
                               bool& may_read) {
   if (reading_) return false;
   const AnswerBudget& budget = hold_.budget();
   if (!may_read && !budget.is_ample()) return false;
   may_read = false;
-  drop_read();
+  if (!continues) drop_read();
   if (on_loop && budget.has_room()) {
     std::optional<ReadOutcome> outcome = partition.try_read(terms);
-    if (outcome && outcome->withheld_bytes == 0 && !keep_read(terms, std::move(*outcome))) {
-      return ahead_.stretch().offsets.size() > 0;
+    if (outcome && outcome->withheld_bytes == 0) {
+      drop_read();
+      if (!keep_read(terms, std::move(*outcome))) return ahead_.stretch().offsets.size() > 0;
     }
+  }
+  if (continues) {
+    const std::optional<base::Offset> from = read_for_next_round(terms.position.fetch_offset);
+    if (!from) return false;
+    terms.position.fetch_offset = *from;
+    drop_read();
   }
   reading_ = true;
   static_cast<void>(hold_.try_batch(terms.bytes_max));
