@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "links/merge_members.h"
+#include "metadata/schemas_topic.h"
 #include "wire/link_commands.h"
 
 namespace moldau::linker {
@@ -50,6 +51,8 @@ rt::Task<Founders> admit_sources(LocalCluster* local_cluster, client::Cluster* s
         state.merge.peers, [&](const auto& peer) { return peer.second.topic_id == topic.id; });
     // The plan names an unreadable setting, and passes over a topic of conflicts.
     if (has_met || !state.unreadable.empty() || !state.conflicts_of.empty()) continue;
+    // The controller refuses it, and nobody must be advised to empty it.
+    if (local->name() == metadata::kSchemasTopic && metadata::registry_is_on(*image)) continue;
     pairs.emplace_back(*local, topic);
     request.topics.push_back({.name = topic.name, .topic_id = topic.id, .copies = false});
     if (topic.compacted()) tables.push_back(topic.name);

@@ -76,7 +76,9 @@ std::expected<base::TopicId, std::string> admit_source(const LocalTopic& local,
 }
 
 bool has_dropped_peer(const LocalTopic& table, const base::TopicId& id) {
-  return !merges_from(table.stored(), id) && !read_note(table.settings(), id, 0, true).text.empty();
+  // plan_merge() refuses a topic that was merged without compaction.
+  return table.stored().merge.merged != Merged::kAsUnion && !merges_from(table.stored(), id) &&
+         !read_note(table.settings(), id, 0, true).text.empty();
 }
 
 std::string rejoin_refusal(const LocalTopic& table, std::string_view link,
