@@ -28,7 +28,7 @@ add_test_binary(sim_planted_test TIER sim OPTIMISED
           ${links}/linker/append_rules.cc ${src}/kraft/controller/internal/residency_rules.cc
           ${links}/links/promotion_plan.cc ${links}/links/versions.cc
           ${src}/broker/apis/security/residency_gate.cc
-          ${links}/linker/merge_sink.cc ${links}/linker/mirror_sink.cc
+          ${links}/linker/union_imports.cc ${links}/linker/mirror_sink.cc
           ${src}/features/lookups/lookup/key_index.cc
           ${src}/features/lookups/lookup/key_index_find.cc
           ${src}/broker/membership/broker_session.cc
