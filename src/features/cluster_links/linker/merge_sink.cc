@@ -137,7 +137,10 @@ class MergeSink final : public Sink {
         drop_own_writes(batches, *partition->log());
         if (!batches.empty()) CO_TRY(co_await import_winners(std::move(batches)));
       }
-      pull_->advance(links::BatchFingerprint::of(newest));
+      links::BatchFingerprint last = links::BatchFingerprint::of(newest);
+      // An import proves nothing about the source's own records before it.
+      if (record::Origin::of(newest)) last.checksum = -1;
+      pull_->advance(last);
       partition = pull_->writable();
       if (partition != nullptr) note_committed(*partition->log());
     }

@@ -44,7 +44,10 @@ Continuity compare_with_mark(const BatchFingerprint& last, const record::BatchHe
   if (last.checksum >= 0 && there.checksum >= 0) {
     return last.checksum == there.checksum ? Continuity::kSameBatch : Continuity::kLost;
   }
-  if (last.time >= base::Timestamp(0) && there.time >= base::Timestamp(0)) {
+  // A merge keeps no checksum of an import: after a loss the source imports that batch again,
+  // perhaps at the same offset. Only its leader epoch tells.
+  const bool may_return = record::Origin::of(header) && there.checksum >= 0;
+  if (!may_return && last.time >= base::Timestamp(0) && there.time >= base::Timestamp(0)) {
     return last.time == there.time ? Continuity::kSameBatch : Continuity::kLost;
   }
   if (last.epoch == base::kNoLeaderEpoch || there.epoch == base::kNoLeaderEpoch) {

@@ -76,6 +76,16 @@ TEST(LinkContinuity, AnImportIsKnownByItsOffsetsAndTime) {
   EXPECT_EQ(judged_with(last, [&](auto& one) { third.write_to(one); }), Continuity::kLost);
 }
 
+TEST(LinkContinuity, ABatchThatTheSourceHasImportedAgainProvesNothing) {
+  record::BatchHeader header = copied_header();
+  record::Origin{base::ProducerId(record::kReservedProducerBase + 1), Offset(10)}.write_to(header);
+  BatchFingerprint last = BatchFingerprint::of(header);
+  last.checksum = -1;
+  EXPECT_EQ(judge_continuity(last, {.batch = header}), Continuity::kSameEpoch);
+  header.partition_leader_epoch = LeaderEpoch(5);
+  EXPECT_EQ(judge_continuity(last, {.batch = header}), Continuity::kLost);
+}
+
 TEST(LinkContinuity, TheEpochDecidesOnlyWhenTheBatchIsGone) {
   const BatchFingerprint last = BatchFingerprint::of(copied_header());
   EXPECT_EQ(judge_continuity(last, {}), Continuity::kUnknown);
