@@ -110,10 +110,15 @@ def test_each_job_is_finished_or_has_a_letter(folder):
                            "log.retention.check.interval.ms": 200}
     with Cluster(folder, 1, settings) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
         expect(not is_reported(), "a new cluster has unfinished jobs")
+        said = cluster.run("consume", DEFAULT_TOPIC, "--exit", status=1).stderr
+        expect("the brokers create it" in said, said)
         list(pool.map(try_client, CLIENTS))
         expect(is_reported(), "check does not count the letters")
         cluster.run("topic", "trim", DEFAULT_TOPIC, "--before", "end", "--execute")
         expect(not is_reported(), "check counts trimmed letters")
+        cluster.run("topic", "alter", DEFAULT_TOPIC, "--partitions", 2)
+        produce(cluster, DEFAULT_TOPIC, ["letter"], "--partition", 1)
+        expect(is_reported(), "check counts only the first partition")
         expect_refusals(cluster)
 
 

@@ -328,9 +328,14 @@ rt::Task<client::ClientResult<void>> add_transactions(client::Cluster& cluster, 
 rt::Task<> add_default_letters(client::Cluster* cluster, CheckFacts* facts) {
   for (const client::TopicInfo& topic : facts->cluster.visible_topics()) {
     if (topic.name.view() != config::kDefaultLetterTopic) continue;
-    // The brokers create it with one partition. Without a leader that is a finding already.
-    const auto ranges = co_await client::Admin(*cluster).offsets(topic);
-    if (!ranges.empty() && ranges.front()) facts->default_letters = *ranges.front();
+    // Letters go to all partitions that an operator has given it, so their offsets are summed.
+    client::OffsetRange sum{.earliest = base::Offset(0), .latest = base::Offset(0)};
+    for (const auto& range : co_await client::Admin(*cluster).offsets(topic)) {
+      if (!range) continue;  // A partition without a leader is a finding already.
+      sum.earliest += range->earliest.value();
+      sum.latest += range->latest.value();
+    }
+    facts->default_letters = sum;
   }
 }
 

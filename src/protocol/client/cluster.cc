@@ -3,12 +3,21 @@
 #include <algorithm>
 
 #include "client/attempts.h"
+#include "config/letter_keys.h"
 #include "rt/sleep.h"
 #include "wire/balancing_tags.h"
 #include "wire/metadata_request.h"
 
 namespace moldau::client {
 namespace {
+
+std::string advice_on_missing(const base::TopicName& name) {
+  // Created by hand, it would lack its retention and its limit.
+  if (name.view() == config::kDefaultLetterTopic) {
+    return "; the brokers create it with its first dead letter";
+  }
+  return "; create it first: moldau topic create " + name.value();
+}
 
 // Partitions come in any order; a hole is a partition without a leader.
 TopicInfo topic_info(const wire::MetadataResponse::MetadataResponseTopic& topic) {
@@ -162,9 +171,8 @@ rt::Task<ClientResult<TopicInfo>> Cluster::topic(base::TopicName name) {
     if (!wait || !co_await attempts.pause(patience_ends)) {
       if (closing()) co_return std::unexpected(stopped());
       const bool unknown = code == wire::ErrorCode::kUnknownTopicOrPartition;
-      co_return fail(code,
-                     "topic " + name.value() + ": " + wire::to_string(code) +
-                         (unknown ? "; create it first: moldau topic create " + name.value() : ""));
+      co_return fail(code, "topic " + name.value() + ": " + wire::to_string(code) +
+                               (unknown ? advice_on_missing(name) : ""));
     }
     if (code != wire::ErrorCode::kNone)
       attempts.note("topic " + name.value() + ": " + wire::to_string(code));
