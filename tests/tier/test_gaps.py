@@ -73,6 +73,28 @@ def test_a_manifest_from_before_the_tier_was_turned_on_again_can_be_given_up(fol
         expect(rescued(site, site) == [["a"]], "the record that the earlier tier has")
 
 
+@guards("tier")
+def test_a_held_topic_whose_objects_are_all_lost_uploads_again(folder):
+    """No trim can drop its lost offsets."""
+    with Site(folder, "site") as site:
+        site.tiered("t", 1, "moldau.retention.holds=case", *COLD)
+        site.tier("sync")
+        (manifest,) = site.objects("manifest")
+        empty = manifest.read_bytes()
+        store_each(site, "a")
+        site.wait_until_cold("t")
+        site[1].stop()
+        for path in site.objects("*.log") + site.objects("*.idx"):
+            path.unlink()
+        manifest.write_bytes(empty)
+        site.start()
+        site.write("t", ["b"])
+        site.tier("give-up", "t", "--partition", 0, "--offset", 0, "--execute")
+        site.tier("sync")
+        site.tier("check", "--read-all")
+        expect(site.read("t") == ["b"], site.read("t"))
+
+
 @guards("restore")
 def test_first_uploads_come_back_to_disks_from_before_the_tier(folder):
     with Site(folder, "site") as site, twin(folder, site) as older:

@@ -9,6 +9,7 @@
 #include "backup/reports.h"
 #include "backup/restore_orphans.h"
 #include "base/result.h"
+#include "config/protection.h"
 #include "metadata/deletion_debts.h"
 #include "tier/names.h"
 #include "tiering/debts.h"
@@ -159,6 +160,15 @@ rt::Task<Outcome<bool>> replace_earlier_tier(Job* job, LostPlace place,
   co_return co_await replace_manifest(job, place, archive, std::move(stored), local);
 }
 
+// Such a topic refuses every trim.
+bool is_protected(const Job& job, const LostPlace& place) {
+  const broker::ImagePtr image = job.node()->image();
+  const metadata::Topic* topic = image->topic(place.id.topic_id);
+  return topic != nullptr &&
+         config::protection_of(image->configs(metadata::ResourceType::kTopic, topic->name.view()))
+             .is_protected();
+}
+
 // False when the leader has changed the manifest meanwhile.
 rt::Task<Outcome<bool>> try_to_give_up(Job* job, LostPlace place) {
   const std::string& cluster = job->node()->cluster_id();
@@ -184,6 +194,9 @@ rt::Task<Outcome<bool>> try_to_give_up(Job* job, LostPlace place) {
     co_return co_await replace_manifest(job, place, &archive, stored, local);
   }
   if (range.from >= range.upto) co_return std::unexpected(kNothingLost);
+  if (manifest.segments.empty() && is_protected(*job, place)) {
+    co_return co_await replace_manifest(job, place, &archive, stored, local);
+  }
   // Only a trim helps here, and that would delete what replicas and orphans have.
   if (manifest.segments.empty())
     CO_TRY(co_await ask_replicas(job, place, {manifest.start, range.upto}));
