@@ -312,6 +312,27 @@ bool EraOperator::save_orphans(const wire::ManageTierResponse& response) {
   return std::ranges::none_of(response.findings, names_it) || restore({.from = folder}).has_value();
 }
 
+// The command says that a key whose last record was in a gap has its older value again.
+void EraOperator::accept_gaps(EraSite& site, const base::TopicPartition& id,
+                              const wire::ManageTierResponse& response) {
+  EraLedger& ledger = world_->ledger();
+  for (const auto& finding : response.findings) {
+    // A to B.
+    const auto words = words_behind(finding.text.substr(0, finding.text.find('.')), "offsets ");
+    if (finding.kind != wire::tier_word::kGiveUp || words.size() != 3) continue;
+    const base::Offset first(base::parse_integer(words[0]).value_or(0));
+    const base::Offset last(base::parse_integer(words[2]).value_or(-1));
+    for (const std::size_t number : ledger.of_topic(id.topic.view())) {
+      const EraRecord& one = ledger.at(number);
+      if (one.partition != id.partition || one.offset > last) continue;
+      if (one.offset >= first) in_gaps.insert(number);
+      for (History* history : {&site.history, &ledger.synced}) {
+        if (history->replaced.contains(number)) history->deleted.erase(number);
+      }
+    }
+  }
+}
+
 // The ledger releases nothing here: the advice may give up only what a fault has destroyed.
 bool EraOperator::follow_give_ups(EraSite& site, const wire::ManageTierResponse& response) {
   std::set<std::vector<std::string>> seen;
@@ -345,11 +366,16 @@ bool EraOperator::follow_give_ups(EraSite& site, const wire::ManageTierResponse&
     request.partition = id.partition;
     request.offset = base::Offset(number(words[4]));
     request.execute = true;
-    std::string refusal = alarms_of(run(site, request));
+    const auto give_up = [&] {
+      const wire::ManageTierResponse done = run(site, request);
+      accept_gaps(site, id, done);
+      return alarms_of(done);
+    };
+    std::string refusal = give_up();
     for (std::size_t turn = 1; turn < site.shape().nodes && refusal.contains("Let it lead");
          ++turn) {
       if (!elect_next()) return false;
-      refusal = alarms_of(run(site, request));
+      refusal = give_up();
     }
     const auto below = words_behind(refusal, "`moldau topic trim` to offset ");
     if (!below.empty()) trim(site, id, base::Offset(number(below.front())), {});

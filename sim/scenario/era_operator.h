@@ -70,6 +70,8 @@ class EraOperator {
 
   [[nodiscard]] EraRules& rules() { return rules_; }
 
+  // At the offsets that were given up. A broker may still serve them from its cache.
+  RecordSet in_gaps;
   // Else no finding may advise to give records up.
   bool may_have_holes = false;
   std::size_t may_be_torn_below = 0;  // the number of a record
@@ -79,6 +81,8 @@ class EraOperator {
   [[nodiscard]] std::optional<EraRestore> restore_into(EraSite& spare, const RestoreFlags& flags,
                                                        const RecordSet* known);
   [[nodiscard]] bool follow_give_ups(EraSite& site, const wire::ManageTierResponse& response);
+  void accept_gaps(EraSite& site, const base::TopicPartition& id,
+                   const wire::ManageTierResponse& response);
   [[nodiscard]] bool save_orphans(const wire::ManageTierResponse& response);
 
   EraWorld* world_;
