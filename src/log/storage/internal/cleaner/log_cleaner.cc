@@ -159,6 +159,9 @@ rt::Task<Result<bool>> LogCleaner::clean() {
   if (gives_up()) co_return false;
   compaction_->begin_second_pass();
   CO_TRY(co_await log_->compaction.note_compacting(compaction_->end()));
+  // If the policy changes before a first compaction ends, readers must not take its gaps for
+  // damage.
+  log_->has_gaps = true;
   for (const std::vector<SegmentRef>& group : groups()) {
     if (!CO_TRY(co_await clean_group(group))) co_return false;
   }
