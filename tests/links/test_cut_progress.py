@@ -80,7 +80,7 @@ def test_a_mirror_that_is_copied_afresh_is_not_at_the_older_cut(folder):
         hold_the_cut(eu, us)
         us.run("topic", "delete", "invoices")
         us.wait("it is copied again", lambda: us.values("invoices"))
-        done = fail_over(us, "eu")
+        done = fail_over(us, "eu", "--accept-loss")
         expect(done["orders"]["at_cut"] and not done["invoices"]["at_cut"], done)
 
 
@@ -284,7 +284,8 @@ def test_a_stopped_mirror_holds_back_only_the_topics_that_are_tied_to_it(folder)
         for region, link in ((asia, "us"), (us, "eu")):
             wait_for_committed(region, "mixed", 1)
             expect(len(region.values("invoices", *COMMITTED)) == 1, "a reader has passed the cut")
-            done = region.query("link", "failover", link)
+            done = region.query("link", "failover", link, "--accept-loss")
+            expect(any("can be torn" in loss for loss in done["losses"]), done)
             expect([each["name"] for each in done["topics"] if each["at_cut"]] == ["mixed"], done)
             expect("can be torn" in str(done), done)
             expect(region.values("mixed", *COMMITTED) == ["paid"], done)

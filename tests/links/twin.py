@@ -188,7 +188,11 @@ class Twins(contextlib.ExitStack):
             self.run(self.passive, *words.split())
 
     def promote(self, kind):
-        done = self.run(self.passive, "link", kind, self.writer.name, "--json", status=None)
+        # A trim during an outage leaves a skipped gap, which the operator has accepted already.
+        accepts = kind == "switchover" and any(
+            each["skipped"] for each in self.passive.link(self.writer.name)["topics"])
+        done = self.run(self.passive, "link", kind, self.writer.name, "--json",
+                        *(["--accept-loss"] if accepts else []), status=None)
         expect(done.returncode == 0, f"the {kind} is refused: {done.stdout}{done.stderr}")
         self.writer, self.passive = self.passive, self.writer
         told = json.loads(done.stdout)

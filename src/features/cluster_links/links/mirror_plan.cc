@@ -258,7 +258,7 @@ Plan seal(const Situation& situation, const LocalTopic& local, const SourceTopic
       return mirror_ends_in(wire::link_word::kDraining,
                             "It waits for the source to tell its first offsets.");
     }
-    if (first <= source.starts[i]) continue;
+    if (first <= std::max(source.starts[i], notes[i].note.trimmed_upto)) continue;
     CopyNote next = notes[i].note;
     next.skip({.kind = StopKind::kGap,
                .from = {.end = source.starts[i]},
@@ -489,7 +489,7 @@ std::string lack_of_oldest(const LocalTopic& topic, const Reports& reports,
     const PartitionReport* report = reports.of(topic, i);
     if (report == nullptr || source.starts[i] < base::Offset(0)) continue;
     const base::Offset first = notes[i].note.first_copied(report->log_start);
-    if (first <= source.starts[i]) continue;
+    if (first <= std::max(source.starts[i], notes[i].note.trimmed_upto)) continue;
     return "The source has offsets " + std::to_string(source.starts[i].value()) + " to " +
            std::to_string(first.value() - 1) + " of partition " + std::to_string(i) +
            ", and this cluster does not. Delete the mirror to have it copied again.";

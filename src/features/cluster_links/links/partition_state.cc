@@ -44,6 +44,8 @@ void read_note_word(CopyNote& note, char letter, std::vector<std::int64_t> numbe
     note.skips.push_back({all[0] == 1, second, third, base::Timestamp(all[3])});
   } else if (letter == 'x') {
     note.passed.push_back({.from = first, .to = second, .time = base::Timestamp(all[2])});
+  } else if (letter == 't') {
+    note.trimmed_upto = first;
   } else if (letter == 'l') {
     note.last = BatchFingerprint::from(all);
   } else if (letter == 'f' && all[0] > 0) {
@@ -72,7 +74,7 @@ bool are_stored_numbers(std::string_view text) {
 }
 
 bool is_note_text(std::string_view text) {
-  constexpr std::string_view kKnownLetters = "oesrkfx";
+  constexpr std::string_view kKnownLetters = "oesrkftx";
   if (!base::parse_integer(take_field(text, ' ')) || !base::Uuid::parse(take_field(text, ' '))) {
     return false;
   }
@@ -122,6 +124,7 @@ std::string CopyNote::text() const {
   if (earlier_skips > 0) {
     words += " f" + numbers_text({earlier_skips, earlier_skipped_offsets});
   }
+  if (trimmed_upto > base::Offset(0)) words += " t" + numbers_text({trimmed_upto.value()});
   if (last != BatchFingerprint()) words += " l" + last.text();
   if (!witness.mark.empty()) {
     words += " p" + numbers_text({witness.epoch.value()}) + ":" + witness.mark;
