@@ -185,7 +185,10 @@ Served EraWorld::read(const EraSite& site, bool read_committed) {
 
 bool EraWorld::verify(EraSite& site, Served* into) {
   Served served = read(site);
-  const std::string broken = ledger_.observe(site.history, served, kept());
+  // A copy may have had the last copy of a record, and deleted it as its operator asked.
+  RecordSet accounted = kept();
+  for (const EraSite* twin : twins_) accounted += twin->history.given_up;
+  const std::string broken = ledger_.observe(site.history, served, accounted);
   if (into != nullptr) *into = std::move(served);
   return broken.empty() ? problems_.empty() : fail(site.name() + ": " + broken);
 }
