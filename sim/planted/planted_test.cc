@@ -155,10 +155,10 @@ INSTANTIATE_TEST_SUITE_P(
 
 INSTANTIATE_TEST_SUITE_P(
     OfAnOperator, PlantedBugs,
-    ::testing::Values(Plant{PlantedBug::kWriterFollowsCopy, "operator", "gave way: "},
-                      Plant{PlantedBug::kStoppedMirrorPassed, "operator", "ahead: "},
-                      Plant{PlantedBug::kTrimTakenForExpiry, "operator", "verify: "},
-                      Plant{PlantedBug::kLinkRaisesLock, "operator", "protection: "}));
+    ::testing::Values(Plant{PlantedBug::kWriterFollowsCopy, "operator", "gave way: ", {}, 8},
+                      Plant{PlantedBug::kStoppedMirrorPassed, "operator", "ahead: ", {}, 12},
+                      Plant{PlantedBug::kTrimTakenForExpiry, "operator", "verify: ", {}, 3},
+                      Plant{PlantedBug::kLinkRaisesLock, "operator", "protection: ", {}, 3}));
 
 INSTANTIATE_TEST_SUITE_P(
     OfAFailover, PlantedBugs,
