@@ -88,9 +88,10 @@ def test_a_switchover_deletes_nothing_and_raises_only_the_groups_of_the_source(f
         expect(offsets == [2, 1], offsets)
         expect('_messagesin_total{topic="t"} 4\n' in us[1].get("/metrics?names=kafka")[1],
                "the copied records are not counted")
-        trim(us, "t", 3)
         # What a cluster has trimmed as the writer is not missing from its mirror.
+        eu.run("link", "switchover", "us", "--dry-run")
         eu.run("link", "verify", "us")
+        trim(us, "t", 3)
         switch(eu, us)
         expect(eu.values("t") == ["c", "d"], eu.values("t"))
         expect(eu.committed("behind") == {("t", 0): 3}, eu.committed("behind"))
