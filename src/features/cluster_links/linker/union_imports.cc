@@ -77,7 +77,8 @@ bool UnionImports::is_disputed(const record::BatchView& batch) const {
 bool UnionImports::may_have_had(const storage::Log& log, const record::BatchView& batch) const {
   const record::Origin origin = origin_of(batch);
   if (origin.id == pull_->target.own_origin) return true;
-  if (base::planted(base::PlantedBug::kImportedTwice)) return false;
+  if (base::planted(base::PlantedBug::kImportedTwice) && !record::Origin::of(batch.header()))
+    return false;
   const links::Dispute& dispute = pull_->target.dispute;
   // After a rejoin, release 0.21.0 has appended lower offsets without an empty batch.
   return origin.end <= reached_by(log, origin.id) || is_shared(batch) ||
