@@ -90,6 +90,9 @@ void Pull::want(links::CopyNote note) {
 }
 
 void Pull::take_note(const links::StoredNote& stored) {
+  // A rejoin can take the start from a partition whose text stays the same. Only a proof stores a
+  // start, and a pull proves on each channel that is new to it.
+  if (stored.note.owed_from < base::Offset(0) && !proving && !wanted) channel.reset();
   if (stored.text == target.stored.text) return;
   // What was wanted before a command is out of date.
   if (stored.note != sent || stored.note == wanted) wanted.reset();
