@@ -47,7 +47,8 @@ rt::Task<objects::Result<std::vector<std::string>>> TopicEraser::folders_of(base
 
 rt::Task<objects::Result<std::vector<base::TopicId>>> TopicEraser::noted() {
   const std::string prefix = tier::deletions_prefix(broker_->cluster_id());
-  const objects::Page page = CO_TRY(co_await store().list({.prefix = prefix}, limit_));
+  // A note stays for minutes, so those of the first page would hold up all others.
+  const objects::Page page = CO_TRY(co_await tiering::list_all(&store(), prefix, false, limit_));
   std::vector<base::TopicId> topics;
   for (const objects::Entry& entry : page.entries) {
     const std::optional<base::Uuid> id = base::Uuid::parse(entry.key.substr(prefix.size()));
