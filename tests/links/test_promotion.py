@@ -103,6 +103,23 @@ def test_a_switchover_looks_first_and_is_refused_for_what_it_would_leave_out(fol
 
 
 @guards("links")
+def test_a_switchover_judges_a_group_that_has_changed_only_on_the_mirror(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        fill(eu, "orders")
+        reset(eu, "billing", "orders", 3)
+        us.link_from(eu, "orders")
+        us.wait_for_no_lag("eu", "orders")
+        wait_for_offset(us, "billing", "orders", 3)
+        us.run("consume", "orders", "--group", "billing", "--count", 4)
+        for options in (["--dry-run"], []):
+            us.refuses("Group billing keeps its own offsets", "link", "switchover", "eu", *options)
+        expect("fenced topic" not in eu[1].log.read_text(), "the source was fenced")
+        us.run("group", "delete", "billing")
+        wait_for_offset(us, "billing", "orders", 3)
+        expect("Nothing was lost" in us.run("link", "switchover", "eu").stdout, "it names a loss")
+
+
+@guards("links")
 def test_a_failover_without_a_refused_topic_promotes_the_others_and_fails(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         fill(eu, "orders", "taken")
@@ -111,7 +128,8 @@ def test_a_failover_without_a_refused_topic_promotes_the_others_and_fails(folder
         us.wait_for_no_lag("eu", "orders")
         us.wait_for_state("eu", "taken", "refused")
         eu[1].kill()
-        us.refuses("Topic taken is left out", "link", "failover", "eu")
+        said = us.run("link", "failover", "eu", status=1).stderr
+        expect(said.count("opic taken is left out") == 1, said)
         us.write("orders", ["new"])
         told = us.query("link", "failover", "eu", "--accept-loss")
         expect(len(told["losses"]) == 1, told)

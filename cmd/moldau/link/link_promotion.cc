@@ -407,7 +407,11 @@ rt::Task<int> fail_over(client::Cluster* cluster, const LinkOptions* options) {
     co_return promotion_goes_on(*options, claims->trouble);
   }
   print_failed_over(*options, *claims);
-  warn_of(claims->topics_left_out, " is left out. ");
+  for (const client::TopicRemark& one : claims->topics_left_out) {
+    // A refused topic is named below, among the losses.
+    const std::string loss = "Topic " + one.topic.value() + " is left out. " + one.reason;
+    if (std::ranges::count(claims->losses, loss) == 0) warn_of({one}, " is left out. ");
+  }
   warn_of(claims->doubts, " may lack records of the source. ");
   for (const client::GroupRemark& one : claims->groups_left_out) {
     if (!one.group) continue;

@@ -257,7 +257,8 @@ void GroupCopier::take_source(Pass& pass, ReadOffsets at_source) const {
       if (before == nullptr || before->wanted != offset.wanted ||
           before->stands_in != offset.stands_in) {
         pass.changed = true;
-      } else if (before->settled && !pass.recheck && !topic->second.last) {
+      } else if (before->settled && before->left.empty() && !pass.recheck && !topic->second.last) {
+        // A group that is left out is judged again, since it can be reset or deleted here.
         offset = *before;
       }
     }
@@ -396,9 +397,9 @@ void GroupCopier::finish(Pass& pass) {
 }
 
 rt::Task<std::string> GroupCopier::copy(client::Cluster* source, client::Cluster* own,
-                                        std::string groups, MirroredTopics topics) {
+                                        std::string groups, MirroredTopics topics, bool afresh) {
   Pass pass{.topics = std::move(topics), .began = source->loop().now()};
-  pass.recheck = pass.began - rechecked_ > kGroupsRecheck;
+  pass.recheck = afresh || pass.began - rechecked_ > kGroupsRecheck;
   if (std::exchange(groups_, groups) != groups) standings_.clear();
   bool last = false;
   for (const auto& [name, topic] : pass.topics) {

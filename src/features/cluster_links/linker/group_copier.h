@@ -67,9 +67,10 @@ class GroupCopier {
   [[nodiscard]] bool is_due(const std::string& groups, const MirroredTopics& topics,
                             base::Instant now, bool busy) const;
   // Copies the offsets once. `groups` is the link's pattern of group ids, and `own` is a client of
-  // this cluster. Returns an error that concerns more than single topics, or an empty string.
+  // this cluster. With `afresh` it also compares the offsets that have not changed at the source.
+  // Returns an error that concerns more than single topics, or an empty string.
   rt::Task<std::string> copy(client::Cluster* source, client::Cluster* own, std::string groups,
-                             MirroredTopics topics);
+                             MirroredTopics topics, bool afresh);
   // Commits copied offsets again from time to time. Their groups have no members here, so the
   // offsets would otherwise expire after offsets.retention.minutes. An offset is renewed until the
   // source is known not to have it any more. This works while the source is unreachable.

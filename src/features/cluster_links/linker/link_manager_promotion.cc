@@ -51,7 +51,8 @@ rt::Task<std::string> LinkManager::copy_groups(Round* round) {
                    (checking_ || copier_.is_due(groups, topics, loop_->now(), round->draining));
   client::Cluster* own = due ? local_cluster_->client().get() : nullptr;
   if (own != nullptr) {
-    problem = groups_problem_ = co_await copier_.copy(source_.get(), own, groups, topics);
+    problem = groups_problem_ =
+        co_await copier_.copy(source_.get(), own, groups, topics, checking_);
   } else if (due) {
     problem = "Offsets cannot be committed here: this broker is fenced.";
   } else if (!topics.empty()) {
