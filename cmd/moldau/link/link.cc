@@ -194,7 +194,7 @@ rt::Task<int> delete_link(client::Cluster* cluster, const LinkOptions* options) 
   co_return co_await change_link(
       cluster, options, options->request(wire::LinkCommand::kDelete), "deleted link",
       "will keep all records, and a new link resumes at the end offsets. "
-      "Mirrors stay read-only until: moldau link failover " +
+      "Merged topics stay writable.\nMirrors stay read-only until: moldau link failover " +
           escaped(options->name) +
           "\nThat makes writable copies. To replace the source as the writer, add --take-over.");
 }
