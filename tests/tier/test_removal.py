@@ -46,6 +46,8 @@ def test_remove_keeps_what_an_heir_uses(folder):
         heir.restore(old, "--topic", "copied")
         before = old.objects()
         expect(found(heir.tier("remove", old.id, "--execute", status=1), "store"), "it is young")
+        early = heir.tier("remove", old.id, status=1)
+        expect(found(early, "store") and found(early, "remove", "copied"), f"no list: {early}")
         let_two_days_pass(old)
         plan = heir.tier("remove", old.id, status=1)
         expect(found(plan, "remove") == found(plan, "remove", "copied") != [], plan)

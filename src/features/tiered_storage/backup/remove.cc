@@ -288,17 +288,18 @@ rt::Task<Outcome<void>> Removal::run() {
                     " has no such topic, or it is this cluster's. Leave out --topic and --execute "
                     "to list what can be removed");
   }
-  if (refused_ || !unmatched_.empty()) co_return Outcome<void>();
+  if ((refused_ && job_->request().execute) || !unmatched_.empty()) co_return Outcome<void>();
   std::size_t count = 0;
   for (const Folder& folder : folders_) {
     count += folder.objects;
-    job_->count("bytes", folder.bytes);
+    if (!refused_) job_->count("bytes", folder.bytes);
     job_->remark(
         word::kRemove, folder.subject,
         fmt::format("{} with {} bytes in {}{}", base::counted(folder.objects, "object"),
                     folder.bytes, folder.prefix,
                     folder.has_records ? ", which may be the last copy of its records" : ""));
   }
+  if (refused_) co_return Outcome<void>();
   job_->count("objects", count);
   if (!job_->request().execute) co_return Outcome<void>();
   job_->audit(fmt::format("began to remove {} of {} from the store", base::counted(count, "object"),
