@@ -50,6 +50,16 @@ def letters_count_only_with_a_copy_from_that_topic(cluster):
     expect(on_disks(cluster, "jobs"), "the letter is gone")
 
 
+def a_trimmed_letter_counts_until_its_bytes_are_gone(cluster):
+    cluster.run("topic", "trim", "dlq.all", "--before", 1, "--execute")
+    receipt = erase(cluster, "jobs", "ann", status=1)
+    expect(remains(receipt, "file", "keeps trimmed records") == receipt["remaining"], receipt)
+    put(cluster, "jobs", (0, "bob", secret("bob")))
+    expect_erased(cluster, "jobs", "bob", "bob")
+    cluster.run("topic", "trim", "dlq.all", "--before", "end", "--execute")
+    expect_erased(cluster, "jobs", "jobs", "ann")
+
+
 def lists_are_read_as_people_save_them(cluster, folder):
     cluster.create_topic("listed", 1, *COMPACTED)
     path = folder / "keys.txt"
@@ -80,4 +90,5 @@ def test_copies_with_a_value_remain_and_no_key_of_a_list_is_missed(folder):
     with Cluster(folder, 1, FAST | SETTINGS) as cluster:
         forks_remain_until_their_value_is_gone(cluster)
         letters_count_only_with_a_copy_from_that_topic(cluster)
+        a_trimmed_letter_counts_until_its_bytes_are_gone(cluster)
         lists_are_read_as_people_save_them(cluster, folder)

@@ -205,9 +205,9 @@ void print_receipt(const eraser::Receipt& receipt, const EraseOptions& options) 
     table.print();
   }
   for (const auto& copy : receipt.copies) std::cout << printable(advice_for(receipt, copy)) << '\n';
-  std::cout
-      << "Not searched: other clusters, what applications have derived, backups and snapshots, "
-         "free blocks of the disks, and brokers that were removed.\n";
+  std::cout << "Not searched: other clusters, what applications have derived, trimmed records of "
+               "copies in the store, backups and snapshots, "
+               "free blocks of the disks, and brokers that were removed.\n";
 }
 
 rt::Task<int> erase_keys(client::Cluster* cluster, const EraseOptions* options) {

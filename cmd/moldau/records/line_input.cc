@@ -149,8 +149,8 @@ void LineInput::warn_of_cr_line_ends() const {
   if (options_.keep_cr || options_.raw || options_.is_csv || lines_ > 0) return;
   if (all.contains('\n') || !has_cr_line_ends(all)) return;
   print_error("warning: " + path_ +
-              " counts as one line, since CR alone ends none; split it with tr '\\r' '\\n', or "
-              "give --keep-cr if it is one record");
+              " counts as one line, since CR alone ends none; split it with tr '\\r' '\\n'" +
+              (options_.is_text ? "" : ", or give --keep-cr if it is one record"));
 }
 
 rt::Task<std::expected<bool, std::string>> LineInput::read_more(rt::Loop& loop) {

@@ -53,10 +53,12 @@ ClientResult<void> check_known(const Order& order, const std::vector<Key>& keys)
     if (key.oddity.empty()) continue;
     return client::fail(
         wire::ErrorCode::kResourceNotFound,
-        fmt::format("{} has no record with the key {}, so nothing was erased. That key {}, which "
-                    "may have come from a file. Give the file with --keys-file, or remove the "
-                    "character. If it belongs to the key, give the key with --hex",
-                    order.topic.view(), key.label, key.oddity));
+        fmt::format(
+            "{} has no record with the key {}, so nothing was erased. That key {}, which "
+            "may have come from a file. Remove the character; --keys-file removes only line ends "
+            "and a byte order mark at the start. If the character belongs to the key, give the key "
+            "with --hex",
+            order.topic.view(), key.label, key.oddity));
   }
   if (unknown.empty() || order.if_exists) return {};
   const std::string named = base::join_some(unknown, kNamedKeysMax);

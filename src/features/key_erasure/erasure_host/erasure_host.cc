@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <utility>
@@ -10,6 +11,7 @@
 #include "apis/ask_partitions.h"
 #include "apis/may.h"
 #include "apis/response_sizes.h"
+#include "base/key_hashes.h"
 #include "base/text.h"
 #include "config/link_settings.h"
 #include "config/protection.h"
@@ -21,6 +23,8 @@
 #include "link_state/topic_state.h"
 #include "metadata/reserved_topics.h"
 #include "rt/call.h"
+#include "rt/work.h"
+#include "storage/aside_file.h"
 #include "storage/erasure.h"
 #include "wire/compact_logs_request.h"
 #include "wire/compact_logs_response.h"
@@ -35,6 +39,8 @@ using CompactResponse = wire::CompactLogsResponse;
 constexpr std::size_t kErasureRunsMax = 256;
 // Of one response. The rest is counted.
 constexpr std::size_t kLeftoversMax = 100;
+// What one request reads of the trimmed records of a log. The next one goes on from there.
+constexpr std::uint64_t kTrimmedSearchBytesMax = std::uint64_t{32} << 20;
 
 struct ReplicaLook {
   CompactResponse::Replica told;
@@ -93,6 +99,69 @@ rt::Task<ReplicaLook> erase_here(ApiContext* shard, base::TopicIdPartition id, E
   co_return look;
 }
 
+// A trim leaves its records in the segment in which the log now starts.
+struct FirstSegment {
+  std::string path = {};  // empty if no record was trimmed
+  base::Offset log_start{0};
+  std::string failure = {};
+};
+
+rt::Task<FirstSegment> first_segment_here(ApiContext* shard, base::TopicIdPartition id,
+                                          bool /*terms*/) {
+  Partition* partition = shard->partitions().find(id);
+  if (partition == nullptr) co_return FirstSegment{};
+  const Partition::Use use(*partition);
+  if (!partition->live()) co_return FirstSegment{};
+  const base::Offset start = partition->log()->log_start_offset();
+  if (start <= base::Offset(0)) co_return FirstSegment{};
+  const std::string folder = partition->log()->path();
+  // The journal may have records that the segment's file still lacks.
+  auto flushed = co_await partition->log()->prepare();
+  if (flushed && partition->live()) flushed = co_await partition->log()->flush();
+  if (!flushed) co_return FirstSegment{.path = folder, .failure = flushed.error().message};
+  const auto files = co_await shard->loop().disk().list_files(folder);
+  if (!files) co_return FirstSegment{.path = folder, .failure = files.error().to_string()};
+  std::set<std::string> segments;
+  for (const rt::FileEntry& file : *files) {
+    if (file.name.ends_with(".log")) segments.insert(file.name);
+  }
+  if (segments.empty()) co_return FirstSegment{};
+  co_return FirstSegment{.path = folder + "/" + *segments.begin(), .log_start = start};
+}
+
+// The reason is empty if no trimmed record of the segment has a value of the keys.
+rt::Task<storage::LeftFile> search_trimmed(rt::Loop* loop, FirstSegment segment,
+                                           storage::DroppedSearch search) {
+  using storage::LeftFile;
+  const auto failed = [&segment](const std::string& why) {
+    return LeftFile{.reason = segment.path + " cannot be searched: " + why};
+  };
+  if (!segment.failure.empty()) co_return failed(segment.failure);
+  const auto keys = std::make_shared<const base::KeyHashes>(search.salt, search.key_hashes.span());
+  std::uint64_t& searched = (*search.searched)[segment.path];
+  for (const std::uint64_t upto = searched + kTrimmedSearchBytesMax; searched < upto;) {
+    auto read = co_await storage::read_aside(loop, segment.path, searched);
+    if (!read) co_return failed(read.error().message);
+    const std::size_t kept = std::erase_if(read->batches, [&segment](const auto& batch) {
+      return batch.header().base_offset >= segment.log_start;
+    });
+    if (read->batches.empty()) co_return LeftFile{};
+    const auto found = co_await rt::run_work(*loop, [keys, batches = std::move(read->batches)] {
+      return storage::has_value_of(*keys, batches);
+    });
+    if (!found) co_return failed(found.error().message);
+    if (*found) {
+      co_return LeftFile{.reason = segment.path +
+                                   " keeps trimmed records, and has a value of one of the keys. "
+                                   "Trim that partition to its end",
+                         .lasting = true};
+    }
+    if (kept > 0) co_return LeftFile{};
+    searched = read->end;
+  }
+  co_return LeftFile{.reason = segment.path + " is being searched for the keys"};
+}
+
 config::TopicConfig erased_config(const BrokerServices& broker, const metadata::Image& image,
                                   const base::TopicName& topic) {
   using enum metadata::ResourceType;
@@ -120,7 +189,8 @@ std::string erasure_ban(const metadata::Image& image, const base::TopicName& top
   if (settings.cleanup_compact) return {};
   return topic.value() +
          " is not compacted, so no single key can be erased. Its records go by retention, or with "
-         "`moldau topic trim`";
+         "`moldau topic trim " +
+         topic.value() + " --before end`";
 }
 
 // The clusters that wrote the topic before a promotion or a restore.
@@ -215,6 +285,8 @@ class ErasureHost final : public Feature {
   rt::Task<> clear_disks(Run* run, const CompactRequest* request,
                          const std::vector<ErasureQuestion>* replicas, const TopicCopies* made,
                          CompactResponse* response);
+  rt::Task<> search_trimmed_copies(const metadata::Image* image, const TopicCopies* made,
+                                   storage::DroppedSearch search, CompactResponse* response);
 
   BrokerServices* broker_;
   std::map<std::pair<base::Uuid, base::TopicId>, std::shared_ptr<Run>> runs_;
@@ -290,6 +362,33 @@ rt::Task<> ErasureHost::clear_disks(Run* run, const CompactRequest* request,
   add_leftovers(erasure::kInFile, co_await disks.unwiped(run->wipes), *response);
 }
 
+// A copy that is not compacted loses a value only by a trim, after which no read shows it.
+rt::Task<> ErasureHost::search_trimmed_copies(const metadata::Image* image, const TopicCopies* made,
+                                              storage::DroppedSearch search,
+                                              CompactResponse* response) {
+  ApiContext& shard = broker_->shard(0);
+  std::set<base::TopicName> names = made->copies();
+  for (const TopicCopies::Suspect& other : made->suspects()) {
+    if (other.takes_letters) names.insert(other.name);
+  }
+  std::vector<PartitionQuestion<FirstSegment, bool>> questions;
+  for (const base::TopicName& name : names) {
+    if (erased_config(*broker_, *image, name).cleanup_compact) continue;
+    const metadata::Topic* topic = image->topic(name.view());
+    for (const auto& [index, registration] : topic->partitions) {
+      const auto located = locate(shard, topic, wire::ErrorCode::kNone, index);
+      if (located) questions.push_back({.at = *located, .terms = false});
+    }
+  }
+  questions = co_await ask_partitions(shard, std::move(questions), &first_segment_here);
+  std::vector<storage::LeftFile> left;
+  for (const auto& question : questions) {
+    if (question.answer.path.empty()) continue;
+    left.push_back(co_await search_trimmed(&broker_->loop0(), question.answer, search));
+  }
+  add_leftovers(erasure::kInFile, left, *response);
+}
+
 rt::Task<CompactResponse> ErasureHost::compact(RequestContext context, CompactRequest request) {
   using enum wire::ErrorCode;
   CompactResponse response{.broker_id = broker_->node_id(), .cluster_id = broker_->cluster_id()};
@@ -325,6 +424,7 @@ rt::Task<CompactResponse> ErasureHost::compact(RequestContext context, CompactRe
   const bool tiered =
       store != nullptr && config::is_tiered(topic->name.view(), settings, store->enabled());
   const auto replicas = co_await ask_replicas(topic, &request, tiered);
+  co_await search_trimmed_copies(image.get(), &made, run->search_for(request), &response);
   co_await clear_disks(run.get(), &request, &replicas, &made, &response);
   std::vector<LeftObjects> objects;
   if (store != nullptr && !replicas.empty() && replicas.front().answer.told.leads &&

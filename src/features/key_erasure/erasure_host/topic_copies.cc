@@ -131,7 +131,10 @@ std::vector<base::TopicId> TopicCopies::deleted() const {
 storage::FileKin TopicCopies::kin_of(const base::TopicName& name) const {
   using enum storage::FileKin;
   if (image_->topic(name.view()) == nullptr) return was_copy(name.view()) ? kErased : kStranger;
-  return copies_.contains(name) ? kCopy : kStranger;
+  const auto has_letters = [&](const Suspect& one) {
+    return one.takes_letters && one.name == name;
+  };
+  return copies_.contains(name) || std::ranges::any_of(suspects_, has_letters) ? kCopy : kStranger;
 }
 
 }  // namespace moldau::broker

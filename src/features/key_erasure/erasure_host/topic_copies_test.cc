@@ -105,6 +105,8 @@ TEST_F(CopiesOfATopic, MayBeDeadLettersOrForksWithoutANote) {
   fork("restored", "of-restored");
   EXPECT_EQ(copies("players"), "");
   EXPECT_EQ(suspects("players"), "dlq.jobs of-old old");
+  EXPECT_EQ(of("players").kin_of(base::TopicName("dlq.jobs")), storage::FileKin::kCopy);
+  EXPECT_EQ(of("players").kin_of(base::TopicName("old")), storage::FileKin::kStranger);
 }
 
 TEST_F(CopiesOfATopic, LeaveALimitedNumberOfNotes) {
