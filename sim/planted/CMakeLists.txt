@@ -37,7 +37,7 @@ add_test_binary(sim_planted_test TIER sim OPTIMISED
           ${tiering}/archive.cc ${tiering}/tiered_log_copy.cc
           ${tiering}/tiered_log_free.cc ${src}/log/storage/log_change.cc
           ${tiering}/debts.cc ${tiering}/era_gate.cc
-          ${tiering}/inherited_producers.cc ${tiering}/tier.cc
+          ${tiering}/tier.cc
           ${src}/broker/replica/log_claim.cc ${src}/kraft/raft/internal/restored_voters.cc
           ${src}/broker/coordinator/commit_gate.cc ${links}/links/term_ends.cc
           ${links}/linker/abort_markers.cc ${links}/linker/cut_failover.cc

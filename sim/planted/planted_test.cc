@@ -214,13 +214,11 @@ INSTANTIATE_TEST_SUITE_P(OfAYear, PlantedBugs,
 
 INSTANTIATE_TEST_SUITE_P(
     OfEras, PlantedBugs,
-    ::testing::Values(
-        Plant{PlantedBug::kOlderDisksTakeOver, "eras", "takes over, and lacks"},
-        Plant{PlantedBug::kRestoredOffsetsAhead, "eras", "skips the work"},
-        Plant{PlantedBug::kSyncIgnoresLag, "eras", "a sync succeeds"},
-        Plant{PlantedBug::kCopyChangesStore, "eras", "does not own the store"},
-        Plant{PlantedBug::kLaterProducersKept, "eras", "acknowledged, and nowhere", {}, 86},
-        Plant{PlantedBug::kErasedKeyStays, "eras", "deleted, and back", {}, 50}));
+    ::testing::Values(Plant{PlantedBug::kOlderDisksTakeOver, "eras", "takes over, and lacks"},
+                      Plant{PlantedBug::kRestoredOffsetsAhead, "eras", "skips the work"},
+                      Plant{PlantedBug::kSyncIgnoresLag, "eras", "a sync succeeds"},
+                      Plant{PlantedBug::kCopyChangesStore, "eras", "does not own the store"},
+                      Plant{PlantedBug::kErasedKeyStays, "eras", "deleted, and back", {}, 50}));
 
 constexpr std::string_view kProtectedGone = "the protected record";
 INSTANTIATE_TEST_SUITE_P(

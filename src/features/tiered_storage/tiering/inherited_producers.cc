@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/planted.h"
 #include "base/result.h"
 #include "record/control.h"
 #include "record/linked.h"
@@ -31,7 +30,6 @@ std::vector<record::StoredBatch> aborts_of(const logstate::ProducerState& produc
 }
 
 bool has_had_transactions(const logstate::ProducerState& producers) {
-  if (base::planted(base::PlantedBug::kLaterProducersKept)) return false;
   return std::ranges::any_of(producers.producers(), [](const auto& one) {
     return one.second.coordinator_epoch >= 0 || one.second.current_txn_first_offset.has_value();
   });
