@@ -46,8 +46,8 @@ class Transactions:
         return self.cluster[found["node_id"]]
 
     def add(self, topic, partition=0):
-        self.insist(self.coordinator, "AddPartitionsToTxn", 3, name=topic, partitions=[partition], **{
-            f"v3_and_below_{key}": each for key, each in self.producer.items()})
+        self.insist(self.coordinator, "AddPartitionsToTxn", 3, name=topic, partitions=[partition],
+                    **{f"v3_and_below_{key}": each for key, each in self.producer.items()})
 
     def send(self, topic, value, partition=0):
         self.add(topic, partition)
