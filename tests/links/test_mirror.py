@@ -77,7 +77,8 @@ def test_a_group_that_has_read_further_in_the_mirror_stays_there(folder):
         us.link_from(eu, "orders")
         us.wait_for_no_lag("eu", "orders")
         us.run(*read)
-        us.run("link", "switchover", "eu")
+        said = us.run("link", "switchover", "eu", "--accept-loss")
+        expect("It has read further here" in said.stdout + said.stderr, said)
         expect(us.committed("billing") == {("orders", 0): 2}, "the group would repeat a record")
 
 
@@ -129,8 +130,8 @@ def test_a_promotion_names_what_a_full_cluster_has_refused(folder):
             us.wait("the link tells of the refusal",
                     lambda link=command: "refuses it" in us.run("link", "describe", link,
                                                                 status=None).stdout)
-            said = us.run("link", command, command).stderr
-            expect(f"topic {topic} " in said and "This cluster refuses it" in said, said)
+            said = us.run("link", command, command, status=1).stderr
+            expect(f"opic {topic} " in said and "This cluster refuses it" in said, said)
 
 
 @guards("link-source")
@@ -199,11 +200,13 @@ def test_a_link_logs_in_and_its_credentials_cannot_be_read(folder):
         us.run(*create, *as_alice)
         us.wait_for_no_lag("eu", "orders")
         us.wait_for_state("eu", "unread", "refused", "User:alice lacks Read")
-        us.refuses("lacks AlterConfigs", "link", "switchover", "eu")
+        switch_over = ("link", "switchover", "eu", "--topic", "orders")
+        us.refuses("lacks AlterConfigs", *switch_over)
         eu.write("orders", ["b"])
         us.wait("it mirrors again", lambda: us.values("orders") == ["a", "b"])
         eu.run("acl", "allow", "alice", "alter-configs", "topic:orders")
-        us.run("link", "switchover", "eu")
+        us.refuses("Topic unread is left out", "link", "switchover", "eu")
+        us.run(*switch_over, "--accept-loss")
         expect(us.link("eu")["security"] == "TLS, SCRAM-SHA-512", us.link("eu"))
         us[1].stop()
         shown = us[1].log.read_text()

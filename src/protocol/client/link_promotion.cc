@@ -457,6 +457,14 @@ void add_losses(const ToldLink& before, bool latest, FailoverClaims& claims) {
     if (topics.at(one.topic)->state == link_word::kRefused)
       claims.losses.push_back(left_out_text(one));
   }
+  for (const FailedOverTopic& failed : claims.promoted) {
+    const ToldTopic* was = told_since(topics, failed.topic.name, -1);
+    // Without a problem the source has only just added the partitions.
+    if (was == nullptr || was->missing_ends.empty() || was->problem.empty()) continue;
+    claims.losses.push_back("Topic " + was->name.value() + " lacks " +
+                            base::counted(was->missing_ends.size(), "partition") +
+                            " of the source.");
+  }
   add_revoked(before, claims.losses);
   for (const GroupRemark& one : claims.groups_left_out) {
     if (!one.group) claims.losses.push_back(group_text(one));
