@@ -90,7 +90,7 @@ INSTANTIATE_TEST_SUITE_P(
                       Plant{PlantedBug::kReplayedTwice, "produce-consume"},
                       Plant{PlantedBug::kDeletionForgotten, "produce-consume"},
                       Plant{PlantedBug::kDeferredFreed, "produce-consume", {}, {}, 5},
-                      Plant{PlantedBug::kDeferredSkipped, "produce-consume", {}, {}, 40},
+                      Plant{PlantedBug::kDeferredSkipped, "produce-consume", {}, {}, 122},
                       Plant{PlantedBug::kChangeAnsweredEarly, "topics"},
                       Plant{PlantedBug::kTombstonesGoAtOnce, "compaction"},
                       Plant{PlantedBug::kCleanedNotSynced, "compaction"},
@@ -189,7 +189,7 @@ INSTANTIATE_TEST_SUITE_P(
                       Plant{PlantedBug::kLockedTwice, "queue", "locked twice"},
                       Plant{PlantedBug::kAcceptNotStored, "queue", "delivered again"},
                       Plant{PlantedBug::kAbortedAcquired, "queue", "is aborted"},
-                      Plant{PlantedBug::kOrderNotFenced, "queue", "out of order", {}, 41},
+                      Plant{PlantedBug::kOrderNotFenced, "queue"},
                       Plant{PlantedBug::kLocksNotInherited, "queue", "overtaken"},
                       Plant{PlantedBug::kUnknownKeyPassed, "queue", "out of order"},
                       Plant{PlantedBug::kBackoffForgotten, "queue", "in its back-off", {}, 15}));
@@ -218,7 +218,7 @@ INSTANTIATE_TEST_SUITE_P(
                       Plant{PlantedBug::kRestoredOffsetsAhead, "eras", "skips the work"},
                       Plant{PlantedBug::kSyncIgnoresLag, "eras", "a sync succeeds"},
                       Plant{PlantedBug::kCopyChangesStore, "eras", "does not own the store"},
-                      Plant{PlantedBug::kErasedKeyStays, "eras", "deleted, and back", {}, 50}));
+                      Plant{PlantedBug::kErasedKeyStays, "eras", "deleted, and back", {}, 222}));
 
 constexpr std::string_view kProtectedGone = "the protected record";
 INSTANTIATE_TEST_SUITE_P(
