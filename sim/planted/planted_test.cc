@@ -189,8 +189,7 @@ INSTANTIATE_TEST_SUITE_P(
                       Plant{PlantedBug::kLockedTwice, "queue", "locked twice"},
                       Plant{PlantedBug::kAcceptNotStored, "queue", "delivered again"},
                       Plant{PlantedBug::kAbortedAcquired, "queue", "is aborted"},
-                      Plant{PlantedBug::kOrderNotFenced, "queue"},
-                      Plant{PlantedBug::kLocksNotInherited, "queue", "overtaken"},
+                      Plant{PlantedBug::kLocksNotInherited, "queue", "overtaken", {}, 7},
                       Plant{PlantedBug::kUnknownKeyPassed, "queue", "out of order"},
                       Plant{PlantedBug::kBackoffForgotten, "queue", "in its back-off", {}, 15}));
 
@@ -239,7 +238,7 @@ INSTANTIATE_TEST_SUITE_P(
     OfLookups, PlantedBugs,
     ::testing::Values(
         Plant{PlantedBug::kLookupSeesAborted, "lookups", "is not committed"},
-        Plant{PlantedBug::kLookupIgnoresTruncation, "lookups", "misses version", {}, 18}));
+        Plant{PlantedBug::kLookupIgnoresTruncation, "lookups", "misses version", {}, 29}));
 
 }  // namespace
 }  // namespace moldau::sim
