@@ -137,7 +137,8 @@ constexpr HealthRule kHealthRules[] = {
      "remove the cause; the broker goes on by itself"},
     {broker::HealthKind::kShareWaitingLimit, Gravity::kDanger,
      "Later records of these partitions wait too, even if they are due and their key is free.",
-     "see why records wait with `moldau group describe`. Repair the failing key, add members or "
+     "see why records wait with `moldau group describe GROUP`. Repair the failing key, add members "
+     "or "
      "partitions, or give jobs for much later their own topic. Add memory if that is short"},
     {broker::HealthKind::kTierStore, Gravity::kDanger,
      "While the store fails, nothing is copied and no local record of a tiered topic is deleted, "
