@@ -237,7 +237,9 @@ def test_a_deleted_subject_stops_counting(folder):
 
 
 def test_batches_keep_their_order_while_the_registry_is_asked_or_away(folder):
-    cluster = with_registry(Cluster(folder, ["controller", "broker", "broker"], start=False))
+    # With a second replica of _schemas the registry would never be away.
+    cluster = with_registry(Cluster(folder, ["controller", "broker", "broker"],
+                                    {"moldau.balance.enable": "false"}, start=False))
     routed = add_listener([cluster[2], cluster[3]], "ROUTED", settings={"moldau.routing": "any"})
     with cluster:
         registry, broker = cluster[2], cluster[3]
