@@ -192,7 +192,7 @@ TEST_F(QueueLedgerTest, AfterAnOutageOnlyWhatMembersGotCounts) {
   for (const int ms : {10, 20, 30}) ledger_.fetch_lost(at(ms));
   ledger_.outage_ended(at(40));
   ledger_.delivered(delivery("a", 50, 3));
-  judge();
+  judge({{kJob, 3}});
   EXPECT_EQ(found(), "counted unseen in an outage: 3 deliveries, and members had 1");
 }
 
