@@ -186,7 +186,7 @@ rt::Task<Pulled<>> stop_for_loss(client::Cluster* source, PullRef pull, storage:
     // Another region may have passed on what the source has written since its loss.
     terms.upto = std::min(terms.upto, pull->last.end);
   }
-  const Pulled<Divergence> found = co_await find_divergence(source, pull, log, std::move(terms));
+  const Pulled<Divergence> found = co_await find_divergence(source, pull, log, terms);
   const std::string looks =
       "The source has lost records that were copied. The link looks for them.";
   if (!found) co_return try_again(looks + " " + found.error().problem);
