@@ -25,7 +25,11 @@ def test_keys_are_looked_up_and_forked_where_clients_see_one_broker(folder):
         said = moldau("check", "-b", f"127.0.0.1:{single[1]}", status=1).stderr
         expect("not checked: brokers and replicas" in said, said)
         keys = [f"k{n}" for n in range(60)]
-        cluster.run("produce", "t", "-K", ":", text="".join(f"{key}:{key}v\n" for key in keys))
+        # With a transaction the fork needs a cut.
+        cluster.run("produce", "t", "-K", ":", "--transactional-id", "filler",
+                    text="".join(f"{key}:{key}v\n" for key in keys))
+        cluster.wait("it is committed", lambda: len(cluster.run(
+            "consume", "t", "--from", "beginning", "--exit").stdout.split()) == len(keys))
         with Edge(folder, edges.values()).start() as edge:
             for name, port in ("single", single[1]), ("edge", edge.port):
                 through = ("-b", f"127.0.0.1:{port}")
@@ -35,6 +39,9 @@ def test_keys_are_looked_up_and_forked_where_clients_see_one_broker(folder):
                     values = moldau("get", topic, *keys, *through).stdout.split()
                     expect(values == [f"{key}v" for key in keys], f"{topic} by {name}: {values}")
                 expect(18 < max(advertised_keys(port)) < 1000, f"{name} advertises our own keys")
+                said = moldau("topic", "erase", "t", keys.pop(), "--execute", *through, status=1)
+                expect(f"{name} has records of t" in said.stdout + said.stderr, said)
+                cluster.run("topic", "delete", name)
             for key, port in (keys.pop(), single[1]), (keys.pop(), edge.port):
                 moldau("topic", "erase", "t", key, "--execute", "-b", f"127.0.0.1:{port}")
                 left = [path for node in cluster for path in node.data.glob("t-*/*.log*")
