@@ -176,8 +176,7 @@ rt::Task<ClientResult<Outcome>> PartitionVerifier::judge_dropped(Outcome outcome
   }
   // Records expire on both sides during the comparison, so the limits are asked for afterwards.
   const base::Offset start = CO_TRY(co_await fetch(Side::kSource, kPastAllRecords, true)).start;
-  if (dropped.last < std::max(start, told_.trimmed_upto) || dropped.newest < told_.expired_before)
-    co_return outcome;
+  if (dropped.last < start || dropped.newest < told_.expired_before) co_return outcome;
   // retention.bytes leaves at least that many bytes.
   if (const std::int64_t limit = told_.retention_bytes; limit >= 0) {
     const bool is_full = CO_TRY(co_await copy_holds(limit));

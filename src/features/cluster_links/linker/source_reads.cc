@@ -10,7 +10,6 @@
 #include "client/settings_admin.h"
 #include "config/memory_budget.h"
 #include "links/batches.h"
-#include "links/stops.h"
 #include "rt/sleep.h"
 
 namespace moldau::linker {
@@ -134,8 +133,6 @@ rt::Task<wire::ReadSourceResponse> SourceReads::read(wire::ReadSourceRequest req
                            "The source cannot be read: " + piece.error().message);
   }
   if (request.with_expiry) {
-    const auto index = static_cast<std::size_t>(request.partition.value());
-    response.trimmed_upto = links::note_of(*topic, topic->source_id(), index).note.trimmed_upto;
     tell_expiry(response, *local_cluster_->broker().publisher().topic_config(topic->topic()),
                 at_source, local_cluster_->loop().wall_now());
   }
