@@ -88,9 +88,9 @@ def test_a_switchover_deletes_nothing_and_raises_only_the_groups_of_the_source(f
         expect(offsets == [2, 1], offsets)
         expect('_messagesin_total{topic="t"} 4\n' in us[1].get("/metrics?names=kafka")[1],
                "the copied records are not counted")
-        # What a cluster has trimmed as the writer is not missing from its mirror.
+        # What the mirror has trimmed as the writer bars no switchover, since the source keeps it.
         eu.run("link", "switchover", "us", "--dry-run")
-        eu.run("link", "verify", "us")
+        eu.run("link", "verify", "us", status=1)
         trim(us, "t", 3)
         switch(eu, us)
         expect(eu.values("t") == ["c", "d"], eu.values("t"))
