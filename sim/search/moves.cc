@@ -124,7 +124,13 @@ void Moves::act(State& state, const Move& move) {
     case Action::kExpire:
       if (own.log.start == own.log.end) return;
       ++own.log.start;
-      if (is_in(state, move.at, LinkState::kOpen)) state.memories[move.at].trimmed = own.log.start;
+      // Its log is that of its own term until it has failed back.
+      if (state.meant.terms[state.memories[move.at].term].writer == move.at &&
+          std::ranges::any_of(std::array{LinkState::kOpen, LinkState::kFenced, LinkState::kSaving,
+                                         LinkState::kRewinding},
+                              [&](LinkState phase) { return is_in(state, move.at, phase); })) {
+        state.memories[move.at].trimmed = own.log.start;
+      }
       return;
     case Action::kCommand:
       return command(state, move);
