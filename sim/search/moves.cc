@@ -124,8 +124,9 @@ void Moves::act(State& state, const Move& move) {
     case Action::kExpire:
       if (own.log.start == own.log.end) return;
       ++own.log.start;
-      // Its log is that of its own term until it has failed back.
-      if (state.meant.terms[state.memories[move.at].term].writer == move.at &&
+      // A former writer's log is its own until it has failed back.
+      if (std::any_of(state.meant.terms.begin(), state.meant.terms.begin() + state.meant.count,
+                      [&](const auto& term) { return term.writer == move.at; }) &&
           std::ranges::any_of(std::array{LinkState::kOpen, LinkState::kFenced, LinkState::kSaving,
                                          LinkState::kRewinding},
                               [&](LinkState phase) { return is_in(state, move.at, phase); })) {
