@@ -72,6 +72,7 @@ READ_OTHERWISE = {
     "moldau.schema.key": r"\.key_schema",
     "moldau.schema.subject": r"\.subject_naming",
     "moldau.schema.value": r"\.value_schema",
+    "moldau.share.delay.ms": r"share_delay_of",
     "moldau.syslog.listeners": r"syslog_listeners",
     "moldau.syslog.principal": r"syslog_user",
     "moldau.tier.id": r"kTierIdKey",
