@@ -66,9 +66,8 @@ enum class PlantedBug : std::uint8_t {
   kChunkNotChecked,     // what the store sends is served whatever its checksum says
   kOrphansKept,         // objects that no manifest names stay for ever
   // Of storage that goes back.
-  kCopyChangesStore,    // a cluster on a copy of the disks writes and deletes as its original does
-  kLaterProducersKept,  // a log knows epochs of producers that its coordinators will give out again
-  kErasedKeyStays,      // the store is not written anew once the topic is compacted no more
+  kCopyChangesStore,  // a cluster on a copy of the disks writes and deletes as its original does
+  kErasedKeyStays,    // the store is not written anew once the topic is compacted no more
   // Of the commands of `moldau tier`.
   kOlderDisksTakeOver,    // a copy becomes the owner of a store that is ahead of it
   kRestoredOffsetsAhead,  // a restore takes the newest offsets of groups, whatever the store lacks
