@@ -122,16 +122,7 @@ void Moves::act(State& state, const Move& move) {
       }
       return;
     case Action::kExpire:
-      if (own.log.start == own.log.end) return;
-      ++own.log.start;
-      // A former writer's log is its own until it has failed back.
-      if (std::any_of(state.meant.terms.begin(), state.meant.terms.begin() + state.meant.count,
-                      [&](const auto& term) { return term.writer == move.at; }) &&
-          std::ranges::any_of(std::array{LinkState::kOpen, LinkState::kFenced, LinkState::kSaving,
-                                         LinkState::kRewinding},
-                              [&](LinkState phase) { return is_in(state, move.at, phase); })) {
-        state.memories[move.at].trimmed = own.log.start;
-      }
+      if (own.log.start < own.log.end) ++own.log.start;
       return;
     case Action::kCommand:
       return command(state, move);
@@ -156,13 +147,10 @@ void Moves::take_round(State& state, const Move& move) {
   }
   if (!deliver(state, visit) || action == Action::kCrash) return;
   const bool drains = is_in(state, move.at, LinkState::kDraining);
-  // A promotion deletes nothing, so the source may keep what this cluster has deleted on purpose.
-  Log owed = source.log;
-  owed.start = std::min(std::max(owed.start, state.memories[move.at].trimmed), owed.end);
   const Delayed changes{.id = brokers_.plan(own, source),
                         .from = move.at,
                         .to = move.at,
-                        .lacks_records = drains && !own.log.has_all_of(owed),
+                        .lacks_records = drains && !own.log.has_all_of(source.log),
                         .source_term = state.memories[move.other].term};
   if (action == Action::kRound) {
     deliver(state, changes);

@@ -33,7 +33,6 @@ struct Memory {
   TermNumber term = 0;
   std::uint8_t deleted = 0;           // a bit for each term in which it was deleted as the writer
   ByCluster<std::uint8_t> revoked{};  // its last attempt whose fence a command has lifted there
-  std::uint8_t trimmed = 0;           // the offset below which it has deleted records as the writer
   // Of the promotion that is under way.
   Purpose purpose = Purpose::kReal;
   std::uint8_t attempt = 0;
@@ -48,7 +47,7 @@ struct State {
   ByCluster<Memory> memories{};
   Budget left;
   Intentions meant;
-  std::array<std::uint8_t, 2> padding{};  // states are hashed as bytes
+  std::uint8_t padding = 0;  // states are hashed as bytes
 
   friend bool operator==(const State&, const State&) = default;
 };
