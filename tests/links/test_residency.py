@@ -108,6 +108,23 @@ def test_a_later_rule_stops_the_mirror_of_a_mirror(folder):
 
 
 @guards("residency")
+def test_a_link_that_resumes_copies_no_record_before_it_has_the_rule(folder):
+    with Region(folder, "eu") as eu, Region(folder, "uk") as uk, Region(folder, "us") as us:
+        eu.create_topic("patients", 1)
+        eu.write("patients", ["before"])
+        for region, source in ((uk, eu), (us, uk)):
+            region.link_from(source, "patients")
+            region.wait_for_no_lag(source.name, "patients")
+        uk.run("link", "delete", "eu")
+        eu.run("config", "set", "topic", "patients", "moldau.residency=eu,uk")
+        eu.write("patients", ["secret"])
+        uk.link_from(eu, "patients")
+        uk.wait("the record", lambda: uk.values("patients") == ["before", "secret"])
+        us.wait("uk refuses", lambda: "moldau.residency" in json.dumps(us.link("uk")))
+        expect(us.values("patients") == ["before"], "a record has gone abroad")
+
+
+@guards("residency")
 def test_a_later_rule_stops_a_merge_two_links_away(folder):
     with Region(folder, "eu") as eu, Region(folder, "uk") as uk, Region(folder, "us") as us:
         for region in (eu, uk, us):

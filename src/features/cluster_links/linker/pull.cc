@@ -64,6 +64,13 @@ links::SourcePast Pull::past_verdict() const {
   return covers ? past->verdict : links::SourcePast::kKept;
 }
 
+bool Pull::lacks_rule() const {
+  if (!past || !past->rule.restricts()) return false;
+  const broker::ImagePtr image = context->replicas->image();
+  return !past->rule.covers(config::Residency::of_topic(
+      image->configs(metadata::ResourceType::kTopic, target.source_name.view())));
+}
+
 Pulled<> Pull::go_on(links::Continuity found) {
   const std::optional<links::Stop> stop = target.stored.note.stop;
   if (stop && !links::ends_by_itself(*stop, found)) return std::unexpected(*stop);

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/backoff.h"
+#include "config/residency.h"
 #include "linker/source.h"
 #include "links/disputes.h"
 #include "links/gaps.h"
@@ -210,6 +211,8 @@ struct RollbackCheck {
   links::SourcePast verdict = links::SourcePast::kKept;
   // The source's current metadata position, with the partition's current leader epoch.
   links::EpochWitness now;
+  // The source topic's residency rule at that time.
+  config::Residency rule;
 };
 
 // One partition that is being copied. Before it appends, the source must pass a proof: a fetch that
@@ -231,6 +234,8 @@ struct Pull {
   // Returns whether the source's metadata was rolled back, according to the RollbackCheck in
   // `past`. Returns kKept if no check covers the leader epoch of the last copied batch.
   [[nodiscard]] links::SourcePast past_verdict() const;
+  // Returns whether the local topic allows regions that the source's rule in `past` does not.
+  [[nodiscard]] bool lacks_rule() const;
   // Ends the check that the source still has the last copied batch, with the result `found`, so
   // that copying can continue. Returns an error instead while the partition's links::CopyNote has a
   // stop.

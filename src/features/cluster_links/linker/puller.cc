@@ -245,6 +245,9 @@ rt::Task<> Puller::take(PullRef pull, FetchedData data) {
   pull->source_start = data.log_start_offset;
   if (may_lack_oldest(*pull) && !goes_on(*pull, co_await note_oldest(source_.get(), pull)))
     co_return;
+  // Else a region outside of the rule could copy these records from here.
+  if (!batches->empty() && pull->lacks_rule())
+    co_return retry(*pull, "It waits until it has the source's moldau.residency.");
   pull->note_witness(*batches);
   const base::LeaderEpoch epoch =
       batches->empty() ? pull->fetched_epoch : batches->back().header().partition_leader_epoch;

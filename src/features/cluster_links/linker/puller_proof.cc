@@ -255,6 +255,19 @@ rt::Task<Pulled<>> resume_pull(client::Cluster* source, PullRef pull) {
   co_return co_await resume_pull(source, pull);
 }
 
+using RulesByTopic = std::map<base::TopicName, config::Residency>;
+
+RulesByTopic rules_in(const wire::VisitSourceResponse& told) {
+  RulesByTopic rules;
+  for (const auto& topic : told.topics) {
+    for (const auto& setting : topic.settings) {
+      if (setting.name == config::kResidencyKey)
+        rules[topic.name] = config::Residency(setting.value);
+    }
+  }
+  return rules;
+}
+
 }  // namespace
 
 // Only metadata that has gone back behind an election repeats its epoch. So one witness for each
@@ -286,7 +299,9 @@ rt::Task<std::string> Puller::check_rollbacks(client::Channel* channel,
     if (!told && told.error().kind != client::ClientErrorKind::kUnsupported) {
       co_return "The source does not respond: " + told.error().message;
     }
+    auto rules = told ? rules_in(*told) : RulesByTopic();
     for (std::size_t i = 0; i < pasts.size(); ++i) {
+      pasts[i].rule = rules[asking[first + i]->target.source_name];
       // Apache Kafka tells nothing.
       if (told && told->pasts.size() == pasts.size()) {
         pasts[i].verdict = links::SourcePast{told->pasts[i].verdict};

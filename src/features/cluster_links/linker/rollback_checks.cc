@@ -5,11 +5,24 @@
 
 #include "apis/api_context.h"
 #include "apis/forward.h"
+#include "config/residency.h"
 #include "links/access_mark.h"
 #include "quorum/raft_driver.h"
 
 namespace moldau::linker {
 namespace {
+
+// A link asks for the partitions of a topic together, so a topic is seldom listed twice.
+void tell_rule(const metadata::Image& image, const metadata::Topic& topic,
+               wire::VisitSourceResponse& response) {
+  if (!response.topics.empty() && response.topics.back().name == topic.name) return;
+  const config::Residency rule =
+      config::Residency::of_topic(image.configs(metadata::ResourceType::kTopic, topic.name.view()));
+  if (!rule.restricts()) return;
+  response.topics.push_back(
+      {.name = topic.name,
+       .settings = {{.name = std::string(config::kResidencyKey), .value = rule.list()}}});
+}
 
 // The log is never behind the image, so the mark covers the leader epochs.
 wire::VisitSourceResponse judge_pasts(broker::BrokerServices& broker,
@@ -30,6 +43,7 @@ wire::VisitSourceResponse judge_pasts(broker::BrokerServices& broker,
         broker.shard(0).authorizer().allows(context, broker::Operation::kRead,
                                             broker::ResourceType::kTopic, topic->name.view())) {
       told.leader_epoch = partition->leader_epoch;
+      tell_rule(*image, *topic, response);
       if (response.mark.empty()) response.mark = own.mark();
       const links::SourcePast judged = own.judge(asked.mark);
       if (caught_up || judged != links::SourcePast::kGoneBack) past = judged;

@@ -16,7 +16,8 @@ namespace moldau::linker {
 inline constexpr std::size_t kRollbackChecksMax = 10'000;
 
 // Serves the rollback checks (`pasts`) of a VisitSource request. The response has a verdict and the
-// leader epoch for each partition, and the current position in this cluster's metadata log.
+// leader epoch for each partition, the current position in this cluster's metadata log, and the
+// residency rules of the topics.
 rt::Task<wire::VisitSourceResponse> serve_rollback_checks(broker::BrokerServices* broker,
                                                           broker::RequestContext context,
                                                           wire::VisitSourceRequest request);
