@@ -152,7 +152,20 @@ SeenCopy passed_by_group(const CommandScene& scene, const std::string& name) {
   return passed;
 }
 
-std::string loss_in(const CommandScene& scene, const std::string& name, SeenTopic copy) {
+// What the group has passed below the copy's first offsets bars no switchover.
+void add_passed_oldest(const CommandScene& scene, const std::string& name, const SeenTopic& copy,
+                       SeenCopy& passed) {
+  for (std::size_t i = 0; i < copy.logs.size(); ++i) {
+    const auto group = scene.before.offsets.find({{scene.route.from, name}, i});
+    if (group != scene.before.offsets.end() && group->second >= copy.logs[i].start)
+      passed.skipped.push_back({.partition = i, .from = 0, .upto = copy.logs[i].start});
+  }
+}
+
+std::string loss_in(const CommandScene& scene, const std::string& name, SeenTopic copy,
+                    bool nothing_lost) {
+  SeenCopy passed = passed_by_group(scene, name);
+  if (!nothing_lost) add_passed_oldest(scene, name, copy, passed);
   const bool gave_way = has_given_way(scene, name, copy);
   if (gave_way) add_diverged(scene, name, copy);
   for (const SentRecord& one : scene.racing) {
@@ -165,14 +178,14 @@ std::string loss_in(const CommandScene& scene, const std::string& name, SeenTopi
   // A mirror may be trimmed, but then it has not all that its source has kept.
   for (const SeenRecord& one : source->records) {
     if (!gave_way && one.partition < copy.logs.size() &&
-        one.offset < copy.logs[one.partition].start) {
+        one.offset < copy.logs[one.partition].start && !passed.has_skipped(one)) {
       return "it begins behind " + one.value;
     }
   }
-  std::string wrong = scene.model->lack(*source, copy, name, passed_by_group(scene, name), false);
+  std::string wrong = scene.model->lack(*source, copy, name, passed, false);
   const SeenTopic* earlier = scene.before.topic(scene.route.from, name);
   if (wrong.empty() && scene.settled && earlier != nullptr) {
-    wrong = scene.model->lack(*earlier, copy, name, passed_by_group(scene, name), false);
+    wrong = scene.model->lack(*earlier, copy, name, passed, false);
   }
   if (!wrong.empty() || source->fence.empty() || gave_way) return wrong;
   return scene.model->conflict(*source, copy, name);
@@ -202,7 +215,7 @@ std::string judge_switched(const CommandScene& scene, const client::SwitchoverCl
     if (copy == nullptr || (scene.settled && !copy->writable)) {
       return "not promoted: " + name + " takes no writes after its switchover";
     }
-    std::string wrong = whole ? loss_in(scene, name, *copy) : "";
+    std::string wrong = whole ? loss_in(scene, name, *copy, claims.nothing_lost) : "";
     if (!wrong.empty()) return "lost: nothing of " + name + " was lost, it says, but " + wrong;
     if (claims.offsets_carried && scene.settled) {
       wrong = wrong_offsets(scene, topic, claims.groups_left_out, base::kNever);

@@ -15,12 +15,6 @@ std::string record_text(const SeenRecord& one) {
   return fmt::format("{} (partition {}, offset {})", one.value, one.partition, one.offset);
 }
 
-bool is_skipped(const SeenCopy& told, const SeenRecord& one) {
-  return std::ranges::any_of(told.skipped, [&](const SeenSkip& skip) {
-    return skip.partition == one.partition && skip.from <= one.offset && one.offset < skip.upto;
-  });
-}
-
 std::string circle_of_mirrors(const RegionsView& view, const TopicAt& place) {
   std::size_t at = place.region;
   for (std::size_t hops = 0; hops < kRegions; ++hops) {
@@ -172,13 +166,7 @@ void OperatorModel::accept(const RegionsView& view) {
     Life& known = life_of(view, place);
     known.held.clear();
     for (const SeenRecord& one : seen.records) known.held[one.value] = one;
-    // A known fault: a mirror whose link is away may pass records on before it gets the rule.
-    const bool has_spread = std::ranges::none_of(view.topics, [&](const auto& other) {
-      return other.first.topic == place.topic && !other.second.writable &&
-             other.second.residency.empty() &&
-             seen.residency.contains(kRegionNames.at(other.first.region));
-    });
-    known.residency = has_spread ? seen.residency : "";
+    known.residency = seen.residency;
     known.writable = seen.writable;
     if (seen.locked || !seen.holds.empty()) protected_[place] = seen;
   }
@@ -269,7 +257,7 @@ std::string OperatorModel::lack(const SeenTopic& source, const SeenTopic& copy,
     }
   }
   for (const SeenRecord& one : owed) {
-    if (holds(copy, name, one) || is_skipped(told, one)) continue;
+    if (holds(copy, name, one) || told.has_skipped(one)) continue;
     const auto& dropped = life(copy).trimmed;
     // A trim also takes the record for whose sake compaction has removed this one.
     const auto stood_for_it = [&](const SeenRecord& own) {

@@ -279,6 +279,18 @@ TEST_F(OperatorClaimsTest, AMirrorThatBeginsBehindItsSourceHasNotAll) {
   EXPECT_EQ(judge_verdict(switched(), "bets", false), "");
 }
 
+TEST_F(OperatorClaimsTest, OldestRecordsThatTheGroupHasPassedNeedNoOptionButAreNotClaimed) {
+  model.trimmed(view, uk, 0, 2);
+  view.topics[uk].records.clear();
+  view.topics[uk].logs[0].start = 2;
+  view.offsets[{uk, 0}] = view.offsets[{eu, 0}] = 2;
+  EXPECT_EQ(rule_of(judge_switchover(switched(), done)), "lost");
+  done.nothing_lost = false;
+  EXPECT_EQ(judge_switchover(switched(), done), "");
+  view.offsets[{eu, 0}] = 1;
+  EXPECT_EQ(rule_of(judge_switchover(switched(), done)), "lost");
+}
+
 TEST_F(OperatorClaimsTest, APromotionRepeatsNoTrim) {
   model.trimmed(view, eu, 0, 2);
   view.topics[eu].records.clear();

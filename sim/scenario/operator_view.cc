@@ -40,6 +40,12 @@ bool SeenCopy::is_current() const {
   return (state == wire::link_word::kMirroring || state == wire::link_word::kMerging) && lag == 0;
 }
 
+bool SeenCopy::has_skipped(const SeenRecord& one) const {
+  return std::ranges::any_of(skipped, [&](const SeenSkip& skip) {
+    return skip.partition == one.partition && skip.from <= one.offset && one.offset < skip.upto;
+  });
+}
+
 bool SeenCopy::is_halted() const {
   return state == wire::link_word::kStopped || state == wire::link_word::kRefused;
 }

@@ -78,6 +78,7 @@ struct SeenCopy {
   // It says that it has all.
   [[nodiscard]] bool is_current() const;
   [[nodiscard]] bool is_halted() const;
+  [[nodiscard]] bool has_skipped(const SeenRecord& one) const;
 };
 
 // A link is named after its source.

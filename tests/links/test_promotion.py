@@ -120,6 +120,26 @@ def test_a_switchover_judges_a_group_that_has_changed_only_on_the_mirror(folder)
 
 
 @guards("links")
+def test_a_switchover_just_after_a_restart_compares_the_groups_before_it_fences(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        fill(eu, "orders")
+        reset(eu, "billing", "orders", 3)
+        us.link_from(eu, "orders")
+        us.wait_for_no_lag("eu", "orders")
+        wait_for_offset(us, "billing", "orders", 3)
+        us.run("consume", "orders", "--group", "billing", "--count", 4)
+        # A new link has no cut yet, and after a restart the coordinator loads too.
+        for restarts in (False, True):
+            us.run("link", "delete", "eu")
+            if restarts:
+                us[1].stop()
+                us.start(us[1])
+            us.link_from(eu, "orders")
+            us.refuses("Group billing keeps its own offsets", "link", "switchover", "eu")
+            expect("fenced topic" not in eu[1].log.read_text(), "the source was fenced")
+
+
+@guards("links")
 def test_a_failover_without_a_refused_topic_promotes_the_others_and_fails(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         fill(eu, "orders", "taken")

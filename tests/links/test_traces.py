@@ -88,13 +88,34 @@ def test_a_switchover_deletes_nothing_and_raises_only_the_groups_of_the_source(f
         expect(offsets == [2, 1], offsets)
         expect('_messagesin_total{topic="t"} 4\n' in us[1].get("/metrics?names=kafka")[1],
                "the copied records are not counted")
-        # What the mirror has trimmed as the writer bars no switchover, since the source keeps it.
-        eu.run("link", "switchover", "us", "--dry-run")
         eu.run("link", "verify", "us", status=1)
         trim(us, "t", 3)
-        switch(eu, us)
+        expect(switch(eu, us)["nothing_lost"], "the mirror has all that its source has")
         expect(eu.values("t") == ["c", "d"], eu.values("t"))
         expect(eu.committed("behind") == {("t", 0): 3}, eu.committed("behind"))
+
+
+@guards("links")
+def test_what_a_former_writer_has_trimmed_bars_the_way_back_until_groups_have_passed_it(folder):
+    def reset(offset):
+        us.run("group", "reset", "g", "--topic", "t", "--to", offset, "--execute")
+
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        link_both_ways(eu, us, ["t"])
+        trim(eu, "t", 2)
+        switch(us, eu)
+        lack = "The source has offsets 0 to 1 of partition 0"
+        eu.refuses(lack, "link", "switchover", "us")
+        reset(1)
+        eu.refuses(lack, "link", "switchover", "us")
+        expect("fenced topic" not in us[1].log.read_text(), "the source was fenced")
+        reset(2)
+        for _ in range(2):
+            report = switch(eu, us)
+            expect(not report["nothing_lost"] and not report["losses"], report)
+            expect("offsets 0 to 1 of partition 0" in str(report["notes"]), report)
+            expect(switch(us, eu)["nothing_lost"], "the other way lacks nothing")
+            expect(us.values("t") == list("abcd"), us.values("t"))
 
 
 def test_a_switchover_leaves_out_a_deleted_topic_but_not_a_hidden_one(folder):
@@ -118,6 +139,16 @@ def test_a_switchover_leaves_out_a_deleted_topic_but_not_a_hidden_one(folder):
         expect(us.values("deleted") == list("abcd"), "the last copy is gone")
         switch(eu, us)
         expect("deleted" not in names(eu), "the deleted topic is back")
+
+
+def test_a_dry_run_offers_no_option_for_a_group_that_the_link_may_not_read(folder):
+    with Region(folder, "eu", settings=OPEN_ACLS) as eu, Region(folder, "us") as us:
+        link_both_ways(eu, us, ["t"])
+        eu.run("group", "reset", "secret", "--topic", "t", "--to", "beginning", "--execute")
+        deny(eu, "group:secret")
+        for options in ([], ["--accept-loss"]):
+            said = us.run("link", "switchover", "eu", "--dry-run", *options, status=1).stderr
+            expect("cannot go" in said and "--accept-loss" not in said, said)
 
 
 def test_diverged_records_are_mirrored_only_by_a_pattern_that_spells_them(folder):

@@ -187,10 +187,15 @@ class Twins(contextlib.ExitStack):
                                 told.stdout + told.stderr):
             self.run(self.passive, *words.split())
 
+    def lacks_trimmed_records(self):
+        """A trim during an outage leaves a skipped gap, and no promotion repeats a trim."""
+        topics = self.twin.topics() | self.revived
+        starts = {key: start for key, (start, _) in self.writer.ranges(topics).items()}
+        return (any(start > starts[key] for key, (start, _) in self.passive.ranges(topics).items())
+                or any(each["skipped"] for each in self.passive.link(self.writer.name)["topics"]))
+
     def promote(self, kind):
-        # A trim during an outage leaves a skipped gap, which the operator has accepted already.
-        accepts = kind == "switchover" and any(
-            each["skipped"] for each in self.passive.link(self.writer.name)["topics"])
+        accepts = kind == "switchover" and self.lacks_trimmed_records()
         done = self.run(self.passive, "link", kind, self.writer.name, "--json",
                         *(["--accept-loss"] if accepts else []), status=None)
         expect(done.returncode == 0, f"the {kind} is refused: {done.stdout}{done.stderr}")

@@ -199,7 +199,8 @@ rt::Task<int> show_switchover_look(client::Cluster* cluster, const LinkOptions* 
     print_error("it would wait" + (one.topic.empty() ? "" : " for topic " + one.topic.value()) +
                 ", while the source takes no writes. " + one.reason);
   }
-  if (!look->losses.empty() && !options->accepts_loss)
+  // The option passes no obstacle.
+  if (!look->losses.empty() && look->obstacles.empty() && !options->accepts_loss)
     print_error("repair each loss above, or accept them with --accept-loss.");
   warn_of_differences(*look);
   if (possible) warn_of_access(*options, co_await access_of_link(cluster, options->name));
@@ -226,7 +227,7 @@ const char* switched_records_text(const client::SwitchoverClaims& claims) {
   const bool has_all = (claims.offsets_carried || claims.copies_no_groups) &&
                        claims.losses.empty() && claims.topics_unread.empty();
   if (claims.nothing_lost) return has_all ? "Nothing was lost. " : "All records were copied. ";
-  if (!claims.doubts.empty()) return "";
+  if (!claims.doubts.empty() || !claims.notes.empty()) return "";
   return claims.looked ? "All their records were copied, but other topics are left out. "
                        : "All their records were copied; the source was not asked for others. ";
 }

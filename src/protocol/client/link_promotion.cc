@@ -264,14 +264,19 @@ void add_damage(const ToldTopic& topic, std::vector<TopicRemark>& doubts) {
 }
 
 // `before` is the topic as it was before the check `checked`, and may be null.
-void add_doubts(const ToldTopic& topic, const ToldTopic* before,
-                const wire::ManageLinkResponse& checked, std::vector<TopicRemark>& doubts) {
+std::vector<Skipped> unjudged_ranges(const ToldTopic& topic, const ToldTopic* before,
+                                     const wire::ManageLinkResponse& checked, bool passed) {
   const bool is_judged = before != nullptr && std::ranges::count(checked.judged, topic.name) > 0;
   std::vector<Skipped> skipped = topic.skipped;
   std::erase_if(skipped, [&](const Skipped& range) {
-    return range.passed || (is_judged && std::ranges::count(before->skipped, range) > 0);
+    return range.passed != passed || (is_judged && std::ranges::count(before->skipped, range) > 0);
   });
-  add_skipped_ranges(topic, skipped, doubts);
+  return skipped;
+}
+
+void add_doubts(const ToldTopic& topic, const ToldTopic* before,
+                const wire::ManageLinkResponse& checked, std::vector<TopicRemark>& doubts) {
+  add_skipped_ranges(topic, unjudged_ranges(topic, before, checked, false), doubts);
   // Release 0.8.0 did not store the damage with a promotion.
   add_damage(before != nullptr && topic.damaged_partition.value() < 0 ? *before : topic, doubts);
   const auto doubt = [&](std::string reason) {
@@ -540,10 +545,15 @@ rt::Task<ClientResult<SwitchoverClaims>> switch_over(Cluster* cluster, Promotion
   const ToldTopics earlier = topics_by_name(before);
   for (const ToldTopic& topic : awaited->link.topics) {
     if (!steps.contains(topic.name)) continue;
-    claim_switched(topic, told_since(earlier, topic.name, -1), claims);
+    const ToldTopic* was = told_since(earlier, topic.name, -1);
+    claim_switched(topic, was, claims);
+    // The promotion lists what only the source has, although every group has passed it.
+    add_skipped_ranges(topic, unjudged_ranges(topic, was, begun, true), claims.notes);
   }
+  const bool has_passed_ranges = !claims.notes.empty();
   add_findings(begun, before, awaited->link, claims);
-  claims.nothing_lost = claims.looked && claims.doubts.empty() && claims.topics_left_out.empty();
+  claims.nothing_lost = claims.looked && !has_passed_ranges && claims.doubts.empty() &&
+                        claims.topics_left_out.empty();
   co_return claims;
 }
 

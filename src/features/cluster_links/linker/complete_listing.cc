@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "linker/share_offsets.h"
 #include "replication/topic_lookup.h"
 #include "rt/call_all.h"
 #include "wire/metadata_request.h"
@@ -60,6 +61,32 @@ GroupListing complete_listing(client::Cluster* cluster, GroupListing listing) {
   const CoordinatorSeats after = CO_TRY(co_await coordinator_seats(cluster));
   if (before != after) co_return coordinator_away();
   co_return groups;
+}
+
+rt::Task<std::optional<links::LowestOffsets>> lowest_offsets(client::Cluster* cluster) {
+  const auto listed = co_await complete_listing(cluster, list_consumer_groups(cluster, nullptr));
+  const ReadOffsets read = co_await read_offsets(cluster, listed, OffsetReading::kCommitted);
+  auto sharing = co_await complete_listing(cluster, list_share_groups(cluster));
+  if (!read.check() || !sharing) co_return std::nullopt;
+  const auto shares = co_await read_share_groups(cluster, std::move(*sharing));
+  if (!shares) co_return std::nullopt;
+  links::LowestOffsets lowest;
+  const auto add = [&](const base::TopicPartition& id, const auto& one) {
+    auto& known = lowest.try_emplace(id, one).first->second;
+    known = std::min(known, one);
+  };
+  for (const auto& [group, offsets] : read.offsets) {
+    for (const auto& [id, at] : offsets) add(id, std::pair(at.committed.offset, group));
+  }
+  for (const auto& [group, positions] : *shares) {
+    if (positions.error != wire::ErrorCode::kNone) co_return std::nullopt;
+    for (const auto& [topic, partitions] : positions.topics) {
+      for (const auto& [index, at] : partitions) {
+        if (at.start >= base::Offset(0)) add({topic, index}, std::pair(at.start, group));
+      }
+    }
+  }
+  co_return lowest;
 }
 
 bool lacks_coordinator(const metadata::Image& image) {

@@ -30,6 +30,8 @@ constexpr std::size_t kOffsetWireBytes = 24;
 constexpr std::size_t kGroupWireBytes = 40;
 // For each topic; the others are counted.
 constexpr std::size_t kGroupsNamedMax = 100;
+constexpr const char* kLeaderSilent =
+    "Offsets cannot be committed here: a leader of the mirror has not told its offsets.";
 
 // -1 for a partition that is not among them.
 base::Offset end_among(const links::Offsets& ends, base::PartitionIndex partition) {
@@ -97,9 +99,10 @@ struct GroupCopier::Pass {
 
   MirroredTopics topics;
   base::Instant began;
+  bool afresh = false;
   bool recheck = false;
   KnownOffsets offsets;
-  std::set<std::pair<base::GroupId, base::TopicPartition>> stand_ins;
+  std::map<std::pair<base::GroupId, base::TopicPartition>, base::Offset> stand_ins;
   std::map<base::TopicName, TopicStatus> standings;
   std::string problem;
   bool problem_lasts = false;
@@ -208,7 +211,9 @@ void GroupCopier::keep_to_cut(Pass& pass, ReadOffsets& at_source) {
       } else if (const base::Offset start = end_among(topic->second.starts, id.partition);
                  start >= base::Offset(0)) {
         at_source.offsets[group][id].committed.offset = std::min(start, told.committed.offset);
-        pass.stand_ins.emplace(group, id);
+        pass.stand_ins[{group, id}] = told.committed.offset;
+      } else {
+        pass.hold(id.topic, kLeaderSilent, false);
       }
     }
   }
@@ -242,7 +247,7 @@ void GroupCopier::take_source(Pass& pass, ReadOffsets at_source) const {
       if (topic == pass.topics.end()) continue;
       const base::Offset end = end_among(topic->second.ends, id.partition);
       if (end < base::Offset(0)) {
-        pass.standings[id.topic].complete = false;
+        pass.hold(id.topic, kLeaderSilent, false);
         continue;
       }
       base::Offset& furthest =
@@ -252,10 +257,11 @@ void GroupCopier::take_source(Pass& pass, ReadOffsets at_source) const {
       offset.wanted = {.offset = pass.within_mirror(id, told.committed.offset),
                        .metadata = std::move(told.committed.metadata),
                        .transactional = told.committed.transactional};
-      offset.stands_in = pass.stand_ins.contains({group, id});
+      if (const auto waiting = pass.stand_ins.find({group, id}); waiting != pass.stand_ins.end())
+        offset.stands_for = waiting->second;
       const Known* before = known(group, id);
       if (before == nullptr || before->wanted != offset.wanted ||
-          before->stands_in != offset.stands_in) {
+          before->stands_for != offset.stands_for) {
         pass.changed = true;
       } else if (before->settled && before->left.empty() && !pass.recheck && !topic->second.last) {
         // A group that is left out is judged again, since it can be reset or deleted here.
@@ -274,19 +280,21 @@ GroupOffsets GroupCopier::judge(Pass& pass, const base::GroupId& group,
     if (offset.settled) continue;
     const links::OffsetHere* at = nullptr;
     if (own != here.offsets.end() && own->second.contains(id)) at = &own->second.at(id);
-    // An earlier manager may have copied a true offset.
-    offset.settled = offset.stands_in && at != nullptr;
-    if (offset.settled) continue;
+    // An earlier manager may have copied a true offset, which a stand-in must not replace. It is
+    // compared all the same, because a switchover copies the source's offset without waiting.
+    const bool keeps = offset.stands_for && at != nullptr;
+    links::GroupOffset wanted = offset.wanted;
+    if (keeps) wanted.offset = *offset.stands_for;
     const Known* before = known(group, id);
     const links::OffsetVerdict verdict = links::judge_offset(
-        offset.wanted, at, before == nullptr ? std::nullopt : std::optional(before->wanted.offset),
+        wanted, at, before == nullptr ? std::nullopt : std::optional(before->wanted.offset),
         pass.topics.at(id.topic).since);
-    offset.settled = verdict != links::OffsetVerdict::kCommit;
+    offset.settled = keeps || verdict != links::OffsetVerdict::kCommit;
     if (!offset.settled) news.emplace(id, offset.wanted);
     if (verdict != links::OffsetVerdict::kReadFurther || at == nullptr) continue;
     offset.left = "It has read further here: partition " + std::to_string(id.partition.value()) +
                   " is at " + std::to_string(at->committed.offset.value()) + ", and at " +
-                  std::to_string(offset.wanted.offset.value()) +
+                  std::to_string(wanted.offset.value()) +
                   " at the source. Reset or delete the group here.";
   }
   return news;
@@ -370,6 +378,7 @@ void GroupCopier::finish(Pass& pass) {
     standing.complete = next.complete;
     standing.problem = std::move(next.problem);
     standing.lasting = next.lasting;
+    standing.unchecked = (pass.afresh || standing.unchecked) && !standing.problem.empty();
     // A copy that failed has not seen every group, and the earlier findings still hold.
     if (!next.complete) next.left.merge(standing.left);
     standing.left = std::move(next.left);
@@ -398,7 +407,7 @@ void GroupCopier::finish(Pass& pass) {
 
 rt::Task<std::string> GroupCopier::copy(client::Cluster* source, client::Cluster* own,
                                         std::string groups, MirroredTopics topics, bool afresh) {
-  Pass pass{.topics = std::move(topics), .began = source->loop().now()};
+  Pass pass{.topics = std::move(topics), .began = source->loop().now(), .afresh = afresh};
   pass.recheck = afresh || pass.began - rechecked_ > kGroupsRecheck;
   if (std::exchange(groups_, groups) != groups) standings_.clear();
   bool last = false;
@@ -413,7 +422,7 @@ rt::Task<std::string> GroupCopier::copy(client::Cluster* source, client::Cluster
   }
   GroupListing listing = list_consumer_groups(source, &groups);
   const auto listed =
-      co_await (last ? complete_listing(source, std::move(listing)) : std::move(listing));
+      co_await (last || afresh ? complete_listing(source, std::move(listing)) : std::move(listing));
   const OffsetReading reading = last ? OffsetReading::kStable : OffsetReading::kCommitted;
   ReadOffsets at_source = co_await read_offsets(source, listed, reading, std::move(told_));
   told_ = std::move(at_source.told).value_or(CachedGroups());
@@ -478,13 +487,21 @@ const GroupCopier::TopicStatus* GroupCopier::status_of(const base::TopicName& to
   return found == standings_.end() ? nullptr : &found->second;
 }
 
+bool GroupCopier::awaits_check(const std::set<base::TopicId>& topics) const {
+  return std::ranges::any_of(topics_, [&](const auto& one) {
+    const TopicStatus* standing = status_of(one.first);
+    return topics.contains(one.second.id) && standing != nullptr && standing->unchecked &&
+           !standing->lasting;
+  });
+}
+
 void GroupCopier::add_to_note(links::TopicNote& note, base::Instant now) const {
   const TopicStatus* standing = status_of(note.name);
   if (standing == nullptr) return;
   if (standing->as_of) {
     note.offsets_age_ms = std::chrono::ceil<base::Milliseconds64>(now - *standing->as_of).count();
   }
-  if (standing->lasting) note.groups_problem = standing->problem;
+  if (standing->lasting || standing->unchecked) note.groups_problem = standing->problem;
   if (!standing->gone.empty()) {
     note.state_left.push_back(
         {.reason = std::string(wire::link_remark::kGroupsGone) +

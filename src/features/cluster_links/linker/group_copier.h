@@ -47,6 +47,9 @@ class GroupCopier {
     std::string problem;
     // True if `problem` will not go away by itself.
     bool lasting = false;
+    // True if `problem` has kept the check before a switchover from comparing the groups, and no
+    // copy has succeeded since.
+    bool unchecked = false;
     // The groups that did not get the source's offsets, each with the reason.
     std::map<base::GroupId, std::string> left;
     // The groups whose copied offsets the source no longer had at the last copy of a switchover.
@@ -77,6 +80,8 @@ class GroupCopier {
   rt::Task<> renew(links::LinkSpec link);
   // Returns the status of a topic, or null before its first copy().
   [[nodiscard]] const TopicStatus* status_of(const base::TopicName& topic) const;
+  // Returns whether the status of one of these mirrors is `unchecked`, and may soon change.
+  [[nodiscard]] bool awaits_check(const std::set<base::TopicId>& topics) const;
   // Writes the status of the topic that `note` names into `note`.
   void add_to_note(links::TopicNote& note, base::Instant now) const;
   // Forgets every topic for whose name `keeps` returns false.
@@ -92,8 +97,8 @@ class GroupCopier {
     links::GroupOffset wanted;
     // True if nothing needs to be done for this offset until it changes at the source.
     bool settled = false;
-    // True if `wanted` is the log start offset, which stands in for an offset that has to wait.
-    bool stands_in = false;
+    // If `wanted` is the log start offset, the source's offset that has to wait.
+    std::optional<base::Offset> stands_for;
     // Why the group keeps its own offset instead of the source's. Empty if it takes the source's.
     std::string left;
   };

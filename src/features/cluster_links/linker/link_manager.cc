@@ -63,8 +63,8 @@ void LinkManager::hurry() {
   pause_.notify_all();
 }
 
-bool LinkManager::check(base::Instant since) {
-  if (!check_began_ || *check_began_ < since) {
+bool LinkManager::check(base::Instant since, const std::set<base::TopicId>& topics) {
+  if (!check_began_ || *check_began_ < since || (!checking_ && copier_.awaits_check(topics))) {
     check_wanted_ = true;
     hurry();
   }
@@ -148,6 +148,7 @@ rt::Task<std::string> LinkManager::take_round(Round* round) {
   if (!problem.empty() || link_.paused() || scope_.stop_requested()) {
     round->plans.clear();
     round->draining = false;
+    if (checking_ && !problem.empty()) check_began_.reset();
     co_return problem;
   }
   if (!link_.merges()) co_await learn_fork_points(round);

@@ -39,8 +39,9 @@ class LinkManager {
   // topics.
   void hurry();
   // Requests a round that reads everything from the source again, bypassing caches, unless such a
-  // round began at or after `since`. Returns true until that round has ended.
-  [[nodiscard]] bool check(base::Instant since);
+  // round began at or after `since`, and could compare the groups of `topics`. Returns true until
+  // that round has ended.
+  [[nodiscard]] bool check(base::Instant since, const std::set<base::TopicId>& topics);
   // Returns the status of the link and its topics, or nullopt before the first round has ended.
   [[nodiscard]] std::optional<links::LinkNote> note() const;
   rt::Task<> stop();

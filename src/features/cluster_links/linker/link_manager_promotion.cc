@@ -55,6 +55,7 @@ rt::Task<std::string> LinkManager::copy_groups(Round* round) {
         co_await copier_.copy(source_.get(), own, groups, topics, checking_);
   } else if (due) {
     problem = "Offsets cannot be committed here: this broker is fenced.";
+    if (checking_) check_began_.reset();
   } else if (!topics.empty()) {
     problem = groups_problem_;
   }

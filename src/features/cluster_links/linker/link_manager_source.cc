@@ -7,6 +7,7 @@
 
 #include "base/number_text.h"
 #include "config/protection.h"
+#include "linker/complete_listing.h"
 #include "linker/link_manager.h"
 #include "linker/link_pattern.h"
 #include "linker/merge_admission.h"
@@ -111,6 +112,16 @@ rt::Task<> pass_expired_bytes(client::Cluster* own, links::LocalTopic mirror,
     if (size < 0) co_return;
     if (size >= kept) source->starts[i] = report->log_start;
   }
+}
+
+links::Offsets consumed_of(const links::SourceTopic& topic, const links::LowestOffsets& lowest) {
+  links::Offsets consumed(topic.partitions, base::Offset(0));
+  for (std::size_t i = 0; i < consumed.size(); ++i) {
+    const auto group =
+        lowest.find({topic.name, base::PartitionIndex(static_cast<std::int32_t>(i))});
+    if (group != lowest.end()) consumed[i] = group->second.first;
+  }
+  return consumed;
 }
 
 }  // namespace
@@ -308,6 +319,7 @@ rt::Task<> LinkManager::learn_starts(Round* round) {
   links::EndsByTopic starts = co_await offsets_at(source_.get(), std::move(names), Edge::kStart);
   links::EndsByTopic kept =
       co_await offsets_at(source_.get(), std::move(late), Edge::kStart, std::move(kept_from));
+  std::optional<links::LowestOffsets> lowest;
   for (links::SourceTopic& topic : round->topics) {
     topic.log_starts = std::move(starts[topic.name]);
     const auto local = links::LocalTopic::find(*round->image, topic.name.view());
@@ -316,6 +328,9 @@ rt::Task<> LinkManager::learn_starts(Round* round) {
     // A search by time may need the source's object store, for which no switchover waits.
     if (std::ranges::count(topic.starts, base::kNoOffset) > 0) topic.starts = topic.log_starts;
     co_await pass_expired_bytes(local_cluster_->client().get(), *local, &round->reports, &topic);
+    if (links::lack_of_oldest(*local, round->reports, topic).empty()) continue;
+    if (!lowest) lowest = (co_await lowest_offsets(source_.get())).value_or(links::LowestOffsets());
+    topic.consumed = consumed_of(topic, *lowest);
     if (checking_) lacks_oldest_[topic.name] = links::lack_of_oldest(*local, round->reports, topic);
   }
 }

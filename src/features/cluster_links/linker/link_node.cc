@@ -412,7 +412,7 @@ rt::Task<wire::ReportLinksResponse> LinkNode::report(wire::ReportLinksRequest re
   for (const auto& [name, manager] : managers_) {
     std::optional<links::LinkNote> note = manager->note();
     const bool checking =
-        name == request.checked_link && manager->check(local_cluster_.loop().now() - age);
+        name == request.checked_link && manager->check(local_cluster_.loop().now() - age, checked);
     if (!note) continue;
     note->checking = checking;
     const broker::ImagePtr image = local_cluster_.broker().image();

@@ -13,7 +13,6 @@
 #include "base/text.h"
 #include "client/link_promotion.h"
 #include "linker/complete_listing.h"
-#include "linker/group_offsets.h"
 #include "linker/link_pattern.h"
 #include "linker/switchover_waits.h"
 #include "links/promotion_record.h"
@@ -228,21 +227,6 @@ rt::Task<client::ClientResult<SourceSight>> see_source(client::Cluster* source,
   co_return sight;
 }
 
-rt::Task<std::optional<links::LowestOffsets>> see_lowest_offsets(client::Cluster* source) {
-  const auto listed = co_await complete_listing(source, list_consumer_groups(source, nullptr));
-  const ReadOffsets read = co_await read_offsets(source, listed, OffsetReading::kCommitted);
-  if (!read.check()) co_return std::nullopt;
-  links::LowestOffsets lowest;
-  for (const auto& [group, offsets] : read.offsets) {
-    for (const auto& [id, at] : offsets) {
-      const std::pair one(at.committed.offset, group);
-      auto& known = lowest.try_emplace(id, one).first->second;
-      known = std::min(known, one);
-    }
-  }
-  co_return lowest;
-}
-
 // A broker that hangs is a reason to switch over, so this part of the look does not wait for one.
 rt::Task<> see_logs(rt::Loop* loop, client::ClusterOptions options, const links::LinkSpec* link,
                     bool finds_waits, bool has_skips, SourceSight* sight) {
@@ -251,7 +235,7 @@ rt::Task<> see_logs(rt::Loop* loop, client::ClusterOptions options, const links:
   ShortLivedClient source(*loop, std::move(options), kProbeTimeMax);
   static_cast<void>(co_await source.get()->refresh(sight->names, source.get()->default_deadline()));
   sight->log_starts = co_await offsets_at(source.get(), sight->names, Edge::kStart);
-  if (has_skips) sight->lowest = co_await see_lowest_offsets(source.get());
+  if (has_skips) sight->lowest = co_await lowest_offsets(source.get());
   if (finds_waits) {
     sight->waits = co_await waits_at_source(source.get(), sight->names,
                                             std::string(link->get(wire::link_setting::kGroups)));

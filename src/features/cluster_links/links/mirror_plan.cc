@@ -258,12 +258,15 @@ Plan seal(const Situation& situation, const LocalTopic& local, const SourceTopic
       return mirror_ends_in(wire::link_word::kDraining,
                             "It waits for the source to tell its first offsets.");
     }
-    if (first <= std::max(source.starts[i], notes[i].note.trimmed_upto)) continue;
+    if (first <= source.starts[i]) continue;
+    const Stop range{
+        .from = {.end = source.starts[i]}, .to = {.end = first}, .time = situation.now};
     CopyNote next = notes[i].note;
-    next.skip({.kind = StopKind::kGap,
-               .from = {.end = source.starts[i]},
-               .to = {.end = first},
-               .time = situation.now});
+    if (first <= offset_at(source.consumed, i)) {
+      next.pass(range);
+    } else {
+      next.skip(range);
+    }
     notes[i].replace(change, next);
   }
   return {.state = wire::link_word::kDraining, .changes = {std::move(change)}, .drained = true};
@@ -489,10 +492,11 @@ std::string lack_of_oldest(const LocalTopic& topic, const Reports& reports,
     const PartitionReport* report = reports.of(topic, i);
     if (report == nullptr || source.starts[i] < base::Offset(0)) continue;
     const base::Offset first = notes[i].note.first_copied(report->log_start);
-    if (first <= std::max(source.starts[i], notes[i].note.trimmed_upto)) continue;
+    if (first <= std::max(source.starts[i], offset_at(source.consumed, i))) continue;
     return "The source has offsets " + std::to_string(source.starts[i].value()) + " to " +
            std::to_string(first.value() - 1) + " of partition " + std::to_string(i) +
-           ", and this cluster does not. Delete the mirror to have it copied again.";
+           ", this cluster does not, and groups have not passed them. Delete the mirror to have it "
+           "copied again, or trim them at the source.";
   }
   return {};
 }

@@ -44,8 +44,6 @@ void read_note_word(CopyNote& note, char letter, std::vector<std::int64_t> numbe
     note.skips.push_back({all[0] == 1, second, third, base::Timestamp(all[3])});
   } else if (letter == 'x') {
     note.passed.push_back({.from = first, .to = second, .time = base::Timestamp(all[2])});
-  } else if (letter == 't') {
-    note.trimmed_upto = first;
   } else if (letter == 'l') {
     note.last = BatchFingerprint::from(all);
   } else if (letter == 'f' && all[0] > 0) {
@@ -74,7 +72,7 @@ bool are_stored_numbers(std::string_view text) {
 }
 
 bool is_note_text(std::string_view text) {
-  constexpr std::string_view kKnownLetters = "oesrkftx";
+  constexpr std::string_view kKnownLetters = "oesrkfx";
   if (!base::parse_integer(take_field(text, ' ')) || !base::Uuid::parse(take_field(text, ' '))) {
     return false;
   }
@@ -124,7 +122,6 @@ std::string CopyNote::text() const {
   if (earlier_skips > 0) {
     words += " f" + numbers_text({earlier_skips, earlier_skipped_offsets});
   }
-  if (trimmed_upto > base::Offset(0)) words += " t" + numbers_text({trimmed_upto.value()});
   if (last != BatchFingerprint()) words += " l" + last.text();
   if (!witness.mark.empty()) {
     words += " p" + numbers_text({witness.epoch.value()}) + ":" + witness.mark;
@@ -178,9 +175,10 @@ void CopyNote::skip(const Stop& accepted) {
 }
 
 void CopyNote::pass(const Stop& gap) {
-  owed_from = gap.to.end;
+  owed_from = std::max(owed_from, gap.to.end);
   if (!passed.empty() && passed.back().from <= gap.from.end && gap.from.end <= passed.back().to) {
     passed.back().to = std::max(passed.back().to, gap.to.end);
+    passed.back().time = gap.time;
     return;
   }
   passed.push_back({.from = gap.from.end, .to = gap.to.end, .time = gap.time});

@@ -114,11 +114,8 @@ struct CopyNote {
   BatchFingerprint last{};
   EpochWitness witness{};
   // The newest ranges that the link has passed by itself, because it took them for expired, or
-  // Kafka Streams had purged them. Unlike `skips`, they do not change how the link copies.
+  // all groups had finished with them. Unlike `skips`, they do not change how the link copies.
   std::vector<Skip> passed{};
-  // The log start offset with which the topic has failed back. This cluster has deleted the records
-  // below it as their writer, so the mirror does not lack them, although its source may keep them.
-  base::Offset trimmed_upto{0};
 
   [[nodiscard]] std::string text() const;
   [[nodiscard]] static CopyNote from(std::string_view text);

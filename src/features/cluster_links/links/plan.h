@@ -58,6 +58,9 @@ struct SourceTopic {
   // The offsets of the first records that are within the source's retention.ms. They are fetched
   // only if needs_starts() is true.
   Offsets starts;
+  // The lowest offset of any group, or 0 without a group. They are fetched only if the mirror lacks
+  // records from `starts` on.
+  Offsets consumed;
   // The log start offsets, which are fetched once a switchover knows `ends`.
   Offsets log_starts;
   std::string cluster_id;
@@ -114,7 +117,8 @@ void take_visit(SourceTopic& topic, wire::VisitSourceResponse::Topic& told,
 // Reports whether a switchover needs SourceTopic::starts. That is so if the log of the mirror
 // `topic` may start at a later offset than its source's.
 [[nodiscard]] bool needs_starts(const LocalTopic& topic, const Reports& reports);
-// Names the first range that the source has below the mirror's first offset. Empty if it has none.
+// Names the first range that the source has below the mirror's first offset, and that not every
+// group has passed. Empty if it has none.
 [[nodiscard]] std::string lack_of_oldest(const LocalTopic& topic, const Reports& reports,
                                          const SourceTopic& source);
 [[nodiscard]] Plan plan_mirror(const Situation& situation, const LinkSpec& link,

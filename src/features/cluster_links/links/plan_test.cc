@@ -308,10 +308,25 @@ TEST_F(LinkPlan, ASwitchoverNotesWhatLiesBeforeTheMirrorsStart) {
   EXPECT_EQ(lack_of_oldest(local(), reports_, source_), "");
   source_.starts = {Offset(2)};
   EXPECT_TRUE(lack_of_oldest(local(), reports_, source_).contains("offsets 2 to 5 of partition 0"));
+  source_.consumed = {Offset(5)};
+  EXPECT_NE(lack_of_oldest(local(), reports_, source_), "");
   store(mirror().changes.at(0));
   const Skip lacking = notes_of(local(), link_.name).at(0).note.skips.at(0);
   EXPECT_EQ(lacking.from, Offset(2));
   EXPECT_EQ(lacking.to, Offset(6));
+}
+
+TEST_F(LinkPlan, OldestRecordsThatEveryGroupHasPassedAreListedAndBarNoSwitchover) {
+  make_mirror(LinkState::kDraining);
+  source_.ends = {Offset(10)};
+  source_.starts = {Offset(2)};
+  source_.consumed = {Offset(6)};
+  report(10, 10, 3, 6);
+  EXPECT_EQ(lack_of_oldest(local(), reports_, source_), "");
+  store(mirror().changes.at(0));
+  const CopyNote note = notes_of(local(), link_.name).at(0).note;
+  EXPECT_TRUE(note.skips.empty());
+  EXPECT_EQ(note.passed.at(0).to, Offset(6));
 }
 
 TEST_F(LinkPlan, APromotionDropsOnlyTheDefaultsThatAreStillCopies) {

@@ -216,19 +216,16 @@ std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topi
   return {order_truncation(situation, topic, std::move(next))};
 }
 
-void renew_notes(Change& change, const LocalTopic& topic, const LeaderReports& reports) {
-  const PromotionHistory history = PromotionHistory::of(topic.id(), topic.stored(), "");
-  const bool was_writer = !std::get<Rewinding>(topic.stored().phase).rejoins &&
-                          std::ranges::count(history.terms(), topic.id(), &Term::topic_id) > 0;
-  for (std::size_t i = 0; i < reports.size(); ++i) {
+// A partition that is cut to nothing loses also what it had copied before a skipped gap, so it must
+// not go on behind that gap.
+void copy_from_truncation(Change& change, const LocalTopic& topic) {
+  for (std::size_t i = 0; i < topic.partitions(); ++i) {
     const StoredNote stored = note_of(topic, topic.source_id(), i);
-    CopyNote next = stored.note;
-    // A partition that is cut to nothing loses also what it had copied before a skipped gap, so it
-    // must not go on behind that gap.
     const std::optional<base::Offset> end = truncation_of(topic, i);
-    if (!next.skips.empty() && end) next.owed_from = std::min(next.owed_from, *end);
-    if (was_writer) next.trimmed_upto = std::max(reports[i]->log_start, base::Offset(0));
-    if (next != stored.note) stored.replace(change, next);
+    if (stored.note.skips.empty() || !end || *end >= stored.note.owed_from) continue;
+    CopyNote next = stored.note;
+    next.owed_from = *end;
+    stored.replace(change, next);
   }
 }
 
@@ -240,7 +237,7 @@ std::vector<Change> mirror_again(const Situation& situation, const LocalTopic& t
   next.mirror.since = situation.now;
   next.history.tails.clear();
   std::vector<Change> steps = end_truncation(topic, reports, next);
-  if (!steps.empty()) renew_notes(steps.front(), topic, reports);
+  if (!steps.empty()) copy_from_truncation(steps.front(), topic);
   return steps;
 }
 

@@ -71,7 +71,8 @@ std::string harm_of(const base::TopicName& topic, const wire::DescribeLinksRespo
                     const std::optional<LowestOffsets>& lowest) {
   const std::string copy_again = " Delete the mirror to have it copied again.";
   if (range.compacted) return "deleted keys may be back here." + copy_again;
-  if (source_start >= base::Offset(0) && source_start < range.end_offset)
+  // What the source has below the mirror's log start is judged by lack_of_oldest().
+  if (source_start >= base::Offset(0) && std::max(source_start, own_start) < range.end_offset)
     return "the source has records there." + copy_again;
   if (!lowest) return "the source does not tell whether its groups have passed them. Try again.";
   const auto group = lowest->find({.topic = topic, .partition = range.partition});

@@ -173,6 +173,8 @@ TEST(SkippedRange, BarsASwitchoverUntilEveryGroupHasPassedIt) {
   EXPECT_EQ(doubt(0, 9, group_at(9)), "");
   EXPECT_TRUE(doubt(0, 9, group_at(8)).contains("offsets 4 to 8 of partition 0, and the group g"));
   EXPECT_TRUE(doubt(0, 8, group_at(9)).contains("the source has records"));
+  EXPECT_EQ(doubt(9, 0, group_at(9)), "") << "it lies before the mirror's first offset";
+  EXPECT_TRUE(doubt(9, 0, group_at(8)).contains("the group g"));
   EXPECT_TRUE(doubt(9, 9, std::nullopt).contains("does not tell"));
   EXPECT_TRUE(doubt(0, 9, LowestOffsets()).contains("no group"));
   EXPECT_EQ(doubt(9, 9, LowestOffsets()), "") << "the mirror's own retention has passed it";
