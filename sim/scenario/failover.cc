@@ -4,8 +4,9 @@
 
 #include <fmt/core.h>
 
+#include "client/link_promotion.h"
 #include "client/tier_admin.h"
-#include "config/protection.h"
+#include "config/protection_rules.h"
 #include "link_state/promotion_history.h"
 #include "link_state/topic_state.h"
 #include "sim/scenario/balancer.h"
@@ -92,7 +93,13 @@ class FailoverWorld {
     if (!regions_.heal()) return false;
     RegionSettings settings{{"internal.segment.bytes", one_of(rng(), {"3000", "100000"})}};
     if (restores_) settings.emplace_back("remote.storage.enable", "true");
-    if (held_) settings.emplace_back(config::kHoldsKey, "case");
+    if (held_) {
+      const std::string day = std::to_string(config::kLockedBackdatingMax.count());
+      settings.emplace_back(config::kHoldsKey, "case");
+      settings.emplace_back(config::kBackdatingKey, day);
+      settings.emplace_back(config::kMinRetentionKey, day);
+      settings.emplace_back(config::kRetentionLockKey, "true");
+    }
     if (compacts_) {
       settings.emplace_back("cleanup.policy", "compact");
       settings.emplace_back("max.compaction.lag.ms", "2000");
@@ -123,10 +130,12 @@ class FailoverWorld {
 
   // Says which topic of the standby is not in that state.
   std::string not_in(std::string_view state) {
+    described_ = {};
     for (const auto& [topic, partitions] : topics_) {
       const auto told = regions_.run(linked_topic(
           &regions_.cluster(standby()), std::string(kRegionNames.at(writer_)), topic, false));
       if (told.state != state) return fmt::format("{} is {}. {}", topic, told.state, told.problem);
+      described_.topics.push_back(told);
     }
     return {};
   }
@@ -235,9 +244,19 @@ class FailoverWorld {
       const auto request = client::link_request(command, std::string(kRegionNames.at(writer_)));
       std::ignore = regions_.run(client::manage_link(&regions_.cluster(standby()), request));
     }
-    if (!await_standby(wire::link_word::kPromoted) || !run_up_to(1s)) return false;
+    if (!await_standby(wire::link_word::kPromoted)) return false;
+    if ((command == wire::LinkCommand::kSwitchover && !names_no_loss()) || !run_up_to(1s))
+      return false;
     turn();
     return true;
+  }
+
+  // The audit lets a switchover lose nothing, so its command has to exit with 0.
+  bool names_no_loss() {
+    wire::ManageLinkResponse all;
+    for (const auto& topic : described_.topics) all.topics.push_back(topic.name);
+    const std::vector<std::string> losses = client::switchover_look(all, described_).losses;
+    return losses.empty() || regions_.fail("hindered: a switchover fails. " + losses.front());
   }
 
   bool switch_over() {
@@ -336,8 +355,13 @@ class FailoverWorld {
     for (const auto& [topic_id, topic] : image->topics()) {
       if (topic->name.view().starts_with('_')) continue;
       const auto& settings = image->configs(metadata::ResourceType::kTopic, topic->name.view());
-      if (held_ && !config::protection_of(settings).is_held())
-        return topic->name.value() + " has no hold";
+      // Only the first writer is locked, also while it is a mirror.
+      const config::Protection kept = config::protection_of(settings);
+      if (held_ && (!kept.is_held() || kept.minimum != config::kLockedBackdatingMax ||
+                    kept.lock_end.has_value() != (region == 0))) {
+        return fmt::format("{} in {} has another protection than it was given", topic->name.value(),
+                           kRegionNames.at(region));
+      }
       const bool is_side = !topics_.contains(topic->name.value());
       for (const auto& [index, partition] : topic->partitions) {
         const base::TopicPartition id{topic->name, index};
@@ -368,7 +392,8 @@ class FailoverWorld {
   std::size_t addressed_ = 0;
   base::Instant turned_;
   Balancer balancer_;
-  std::map<std::string, std::int32_t> topics_;  // with their numbers of partitions
+  std::map<std::string, std::int32_t> topics_;   // with their numbers of partitions
+  wire::DescribeLinksResponse::Link described_;  // the standby's topics, at the last look
   FailoverLedger ledger_;
   Handover handover_;
   FailoverClients clients_;
