@@ -186,7 +186,8 @@ void LoopLinks::want_merges(Wanted& wanted, const links::LocalTopic& topic) {
     led.own_origin = links::origin_id(cluster_id_, topic.id());
     led.dispute = links::dispute_of(topic.stored(), index_of(led));
     led.shared_end = links::offset_at(shared, index_of(led));
-    led.is_only_peer = peers.size() == 1;
+    for (const links::Peer& peer : peers)
+      led.peer_origins.push_back(links::origin_id(peer.cluster_id, peer.topic_id));
     const bool compacted = partition->config().cleanup_compact;
     if (config::has_left_merge_kind(topic.settings(), compacted)) continue;
     if (compacted) led.table = wanted.tables[led.id] = table_for(led);

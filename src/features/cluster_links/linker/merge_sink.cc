@@ -105,7 +105,7 @@ class MergeSink final : public Sink {
     if (context_->kind == PullKind::kTable) {
       pull_->target.table->stale = true;
       takes_own_ = true;
-    } else if (pull_->target.is_only_peer) {
+    } else if (pull_->target.peer_origins.size() == 1) {
       // What other regions have passed on would say nothing about how far this link has read.
       const links::BatchFingerprint imported = imported_of(log, pull_->target.peer_origin(), note);
       if (imported.end > pull_->last.end ||
@@ -118,12 +118,17 @@ class MergeSink final : public Sink {
       if (links::is_loss(stop->kind) && stop->to.end >= pull_->last.end) pull_->advance(stop->to);
     }
     note_committed(log);
+    pull_->read_before = {};
+    const bool is_whole = context_->kind != PullKind::kUnion || committed_.has_all_origins ||
+                          pull_->last.end == base::Offset(0);
+    pull_->origins = is_whole ? Origins::kAll : Origins::kUnknown;
     co_return {};
   }
 
   rt::Task<Pulled<>> take(links::Batches batches, const FetchedData* data) override {
     broker::Partition* partition = pull_->writable();
     if (partition == nullptr) co_return try_again();
+    if (pull_->origins == Origins::kSomeMissing) co_return read_again();
     if (!batches.empty()) {
       const record::BatchHeader newest = batches.back().header();
       if (pull_->target.table != nullptr && links::has_holes(batches, pull_->cursor))
@@ -133,18 +138,24 @@ class MergeSink final : public Sink {
       links::keep_committed(batches, std::move(aborted));
       if (context_->kind == PullKind::kUnion) {
         CO_TRY(co_await imports_.append_missing(partition, std::move(batches)));
+        const bool is_timed = newest.max_timestamp > base::Timestamp(0);
+        pull_->delay_ms = is_timed ? context_->loop->wall_now() - newest.max_timestamp : 0;
       } else {
         drop_own_writes(batches, *partition->log());
         if (!batches.empty()) CO_TRY(co_await import_winners(std::move(batches)));
       }
       links::BatchFingerprint last = links::BatchFingerprint::of(newest);
+      ends_with_import_ = record::Origin::of(newest).has_value();
       // An import proves nothing about the source's own records before it.
-      if (record::Origin::of(newest)) last.checksum = -1;
+      if (ends_with_import_) last.checksum = -1;
       pull_->advance(last);
       partition = pull_->writable();
       if (partition != nullptr) note_committed(*partition->log());
     }
-    if (pull_->cursor >= pull_->source_end) takes_own_ = false;
+    if (pull_->cursor < pull_->source_end) co_return {};
+    takes_own_ = false;
+    // After an old import the source may be filling, and get more of that age.
+    if (!ends_with_import_) pull_->delay_ms = 0;
     co_return {};
   }
 
@@ -188,13 +199,30 @@ class MergeSink final : public Sink {
     told.position = committed_.last.end;
     // No epoch is stored before its witness.
     const bool witnessed = pull_->intended().witness == pull_->target.stored.note.witness;
-    links::Checkpoint checkpoint = witnessed ? committed_ : pull_->target.checkpoint;
+    links::Checkpoint checkpoint = committed_;
+    checkpoint.has_all_origins = context_->kind == PullKind::kUnion &&
+                                 pull_->origins == Origins::kAll &&
+                                 committed_.last.end >= pull_->read_before.end;
+    if (!witnessed) checkpoint = pull_->target.checkpoint;
     checkpoint.complete_at =
         links::coarse_time(pull_->complete_at, partition.log()->options().retention_time.count());
     told.checkpoint = checkpoint.text();
   }
 
  private:
+  // The stored checkpoint stays until the link has reached it, so a rollback repeats nothing.
+  Pulled<> read_again() {
+    context_->log.write(
+        base::LogLevel::kInfo,
+        "link {link} reads {topic}-{partition} again, for the records of a former region",
+        {context_->link.name, pull_->target.source_name, pull_->target.id.partition});
+    pull_->origins = Origins::kAll;
+    pull_->read_before = pull_->last;
+    pull_->advance({});
+    pending_ = committed_ = {.rejoins = committed_.rejoins};
+    return try_again();
+  }
+
   void drop_own_writes(links::Batches& batches, const storage::Log& log) const {
     std::erase_if(batches, [&](const record::BatchView& batch) {
       if (batch.header().producer_id != pull_->target.own_origin) return false;
@@ -369,8 +397,9 @@ class MergeSink final : public Sink {
 
   Pull* pull_;
   PullContext* context_;
-  bool takes_own_ = false;     // a table takes back its own writes, until it has all of its peer
-  links::Checkpoint pending_;  // committed once the high watermark has reached its own_end
+  bool takes_own_ = false;  // a table takes back its own writes, until it has all of its peer
+  bool ends_with_import_ = false;  // what was last fetched
+  links::Checkpoint pending_;      // committed once the high watermark has reached its own_end
   links::Checkpoint committed_;
   UnionImports imports_;
 };

@@ -78,8 +78,8 @@ struct PullTarget {
   links::Dispute dispute;
   // For a merged topic, the partition's entry in links::shared_ends_of().
   base::Offset shared_end{0};
-  // For a merged topic, true if no other link merges into it.
-  bool is_only_peer = false;
+  // For a merged topic, the origin ids of all topics that links merge into it.
+  std::vector<base::ProducerId> peer_origins;
   // The partition's links::CopyNote as stored in the metadata: where copying began, the source's
   // leader epochs, the skipped ranges, and why copying has stopped, if it has.
   links::StoredNote stored;
@@ -215,6 +215,9 @@ struct RollbackCheck {
   config::Residency rule;
 };
 
+// Whether a merged log has what its source has passed on below the link's position.
+enum class Origins : std::uint8_t { kAll, kUnknown, kSomeMissing };
+
 // One partition that is being copied. Before it appends, the source must pass a proof: a fetch that
 // begins at the last copied batch has to return that same batch.
 struct Pull {
@@ -300,6 +303,12 @@ struct Pull {
   std::optional<links::CopyNote> sent;
   // When the partition last had all records of its source; 0 if not yet.
   base::Timestamp complete_at{0};
+  // For a merged topic without compaction, the age at which `last` arrived. The next records may be
+  // that much older than `complete_at`, as when the link or its source fills an empty topic.
+  std::int64_t delay_ms = 0;
+  Origins origins = Origins::kAll;
+  // Where the link stood when it went back for missing origins. No range below that is a gap.
+  links::BatchFingerprint read_before;
   // When the last fetch was sent. If either node stalls, its response is no newer than that.
   base::Timestamp asked_at{0};
   // Flow control: the high watermark must reach this offset before much more is appended.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "linker/puller.h"
+#include "linker/union_imports.h"
 #include "rt/sleep.h"
 
 namespace moldau::linker {
@@ -103,7 +104,8 @@ rt::Task<> Puller::fetch(base::BrokerId leader, std::vector<PullRef> pulls) {
     pull->channel = *channel;
     pull->begin_proof();
   }
-  const std::string untold = co_await check_rollbacks(channel->get(), &pulls);
+  std::string untold = co_await check_rollbacks(channel->get(), &pulls);
+  if (untold.empty()) untold = co_await ask_for_origins(channel->get(), &pulls);
   if (!untold.empty()) co_return retry_all(untold);
   const bool has_ids = std::ranges::none_of(
       pulls, [](const PullRef& pull) { return pull->target.source_id.is_zero(); });

@@ -147,7 +147,9 @@ rt::Task<Pulled<Deletion>> judge_gap(client::Cluster* source, PullRef pull, stor
   // The last record alone does not tell an outage from a topic that was idle.
   const base::Timestamp complete =
       std::max({pull->complete_at, pull->target.synced, pull->target.checkpoint.complete_at});
-  if (complete.value() > 0) facts.behind_ms = age(std::max(pull->last.time, complete));
+  const base::Timestamp copied_until(
+      std::max<std::int64_t>(complete.value() - std::max<std::int64_t>(pull->delay_ms, 0), 1));
+  if (complete.value() > 0) facts.behind_ms = age(std::max(pull->last.time, copied_until));
   co_return links::has_expired(facts) ? kFinished : kLoss;
 }
 
@@ -197,6 +199,11 @@ rt::Task<> ask_about_gaps(client::Cluster* source, std::string own_cluster_id,
 }
 
 rt::Task<PullError> meet_gap(client::Cluster* source, PullRef pull, storage::Log* log) {
+  if (const links::BatchFingerprint& read = pull->read_before; pull->last.end < read.end) {
+    const base::Offset start = pull->check.shown.start;
+    pull->advance(start < read.end ? links::BatchFingerprint{.end = start} : read);
+    co_return PullError();
+  }
   PullContext& context = *pull->context;
   const links::StoredNote before = pull->target.stored;
   const std::optional<links::Stop>& stop = before.note.stop;
@@ -232,6 +239,8 @@ rt::Task<PullError> meet_gap(client::Cluster* source, PullRef pull, storage::Log
   if (is_listed && note != pull->intended()) note.pass(gap);
   pull->want(std::move(note));
   if (!owes) pull->advance(gap.to);
+  // The link begins at the source's oldest records, which are the next to expire.
+  if (!owes && context.kind == PullKind::kUnion) pull->delay_ms = INT64_MAX;
   co_return PullError();
 }
 

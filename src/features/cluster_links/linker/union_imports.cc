@@ -6,6 +6,9 @@
 #include "base/planted.h"
 #include "base/result.h"
 #include "replication/partition_copies.h"
+#include "wire/describe_producers_request.h"
+#include "wire/describe_producers_response.h"
+#include "wire/topic_entry.h"
 
 namespace moldau::linker {
 namespace {
@@ -13,6 +16,8 @@ namespace {
 constexpr std::size_t kScanBytes = std::size_t{1} << 20;
 // A search that is further behind the log's end asks the time index where to go on.
 constexpr std::int64_t kSearchGapMax = 10'000;
+// The response lists all producers of each.
+constexpr std::size_t kOriginQuestionsMax = 100;
 
 // The highest end offset of the origin's batches that the log has ever had. links::take_all() keeps
 // that batch, or an empty one in its place, among the origin's last two.
@@ -24,6 +29,40 @@ base::Offset reached_by(const storage::Log& log, base::ProducerId origin) {
     reached = std::max(reached, record::Origin::of(origin, entry->epoch, sequence).end);
   }
   return reached;
+}
+
+bool is_past_retention(const Pull& pull, const storage::Log& log, base::Timestamp time) {
+  const std::int64_t retention = log.options().retention_time.count();
+  return log.options().cleanup_delete && retention >= 0 && time >= base::Timestamp(0) &&
+         pull.context->loop->time_bounds().earliest - time > retention;
+}
+
+bool lacks_former_origin(const Pull& pull, const storage::Log& log,
+                         const wire::DescribeProducersResponse::ProducerState& there) {
+  const base::ProducerId id = there.producer_id;
+  if (!record::is_reserved(id) || id == record::kResetProducerId || id == pull.target.own_origin ||
+      std::ranges::count(pull.target.peer_origins, id) > 0 ||
+      is_past_retention(pull, log, there.last_timestamp)) {
+    return false;
+  }
+  const base::ProducerEpoch epoch(static_cast<std::int16_t>(there.producer_epoch));
+  const logstate::ProducerEntry* entry = log.producers().find(id);
+  if (entry != nullptr && entry->epoch == epoch && entry->last_sequence() == there.last_sequence)
+    return false;
+  // The last sequence is beyond the batch's end by its length, which errs towards reading again.
+  return record::Origin::of(id, epoch, there.last_sequence).end > reached_by(log, id);
+}
+
+void take_origins(Pull& pull, const wire::DescribeProducersResponse::PartitionResponse& told) {
+  const broker::Partition* partition = pull.writable();
+  if (partition == nullptr || told.error_code != wire::ErrorCode::kNone) return;
+  // A promoted mirror or a fork has records under two origins, so the ids prove nothing.
+  const bool is_shared =
+      pull.target.shared_end > base::Offset(0) || pull.target.dispute.fork_epoch > 0;
+  const bool lacks = !is_shared && std::ranges::any_of(told.active_producers, [&](const auto& one) {
+    return lacks_former_origin(pull, *partition->log(), one);
+  });
+  pull.origins = lacks ? Origins::kSomeMissing : Origins::kAll;
 }
 
 }  // namespace
@@ -87,10 +126,7 @@ bool UnionImports::may_have_had(const storage::Log& log, const record::BatchView
 
 // Regions delete expired records at different moments. Those must not arrive behind newer ones.
 bool UnionImports::has_expired(const storage::Log& log, const record::BatchView& batch) const {
-  const std::int64_t retention = log.options().retention_time.count();
-  const base::Timestamp time = batch.header().max_timestamp;
-  return log.options().cleanup_delete && retention >= 0 && time >= base::Timestamp(0) &&
-         pull_->context->loop->time_bounds().earliest - time > retention &&
+  return is_past_retention(*pull_, log, batch.header().max_timestamp) &&
          origin_of(batch).end <= reached_by(log, origin_of(batch).id) && !is_disputed(batch);
 }
 
@@ -170,6 +206,30 @@ rt::Task<Pulled<bool>> UnionImports::was_deleted(storage::Log* log,
     known.start = start;
   }
   co_return origin.end <= known.first_end;
+}
+
+rt::Task<std::string> ask_for_origins(client::Channel* channel, const std::vector<PullRef>* pulls) {
+  for (auto next = pulls->begin(); next != pulls->end();) {
+    std::map<base::TopicPartition, PullRef> asking;
+    wire::DescribeProducersRequest request;
+    for (; next != pulls->end() && asking.size() < kOriginQuestionsMax; ++next) {
+      if ((*next)->origins != Origins::kUnknown) continue;
+      const PullTarget& target = (*next)->target;
+      asking[{target.source_name, target.id.partition}] = *next;
+      wire::entry_of_topic(request.topics, target.source_name)
+          .partition_indexes.push_back(target.id.partition);
+    }
+    if (asking.empty()) break;
+    const auto told = co_await channel->call<wire::DescribeProducersResponse>(std::move(request));
+    if (!told) co_return "The source does not respond: " + told.error().message;
+    for (const auto& topic : told->topics) {
+      for (const auto& partition : topic.partitions) {
+        const auto asked = asking.find({topic.name, partition.partition_index});
+        if (asked != asking.end()) take_origins(*asked->second, partition);
+      }
+    }
+  }
+  co_return "";
 }
 
 rt::Task<Pulled<links::Batches>> read_own(const Pull* pull, storage::Log* log, base::Offset* from,

@@ -38,6 +38,11 @@ class UnionImports {
   std::map<base::ProducerId, Origin> origins_;
 };
 
+// Release 0.21.0 took only the records that each source had written itself. For each pull with
+// Origins::kUnknown, this asks the source's leader whether it has records that the log lacks and no
+// peer has written. Returns an error message or an empty string.
+rt::Task<std::string> ask_for_origins(client::Channel* channel, const std::vector<PullRef>* pulls);
+
 // Returns the next batches of the pull's own log below `end`, and moves `from` behind them. With
 // `committed` they are only those that links::keep_committed() leaves.
 rt::Task<Pulled<links::Batches>> read_own(const Pull* pull, storage::Log* log, base::Offset* from,

@@ -231,7 +231,9 @@ StoredNote read_note(const config::Values& settings, base::TopicId source_id, st
 
 std::string Checkpoint::text() const {
   return numbers_text({rejoins, own_end.value(), own_epoch.value()}) + ":" + last.text() +
-         (complete_at.value() > 0 ? ":" + numbers_text({complete_at.value()}) : "");
+         (complete_at.value() > 0 || has_all_origins ? ":" + numbers_text({complete_at.value()})
+                                                     : "") +
+         (has_all_origins ? ":1" : "");
 }
 
 Checkpoint Checkpoint::from(std::string_view text) {
@@ -243,7 +245,8 @@ Checkpoint Checkpoint::from(std::string_view text) {
           .own_end = base::Offset(numbers[1]),
           .own_epoch = base::LeaderEpoch(static_cast<std::int32_t>(numbers[2])),
           .complete_at = base::Timestamp(
-              numbers.size() > kCompleteAt ? std::max<std::int64_t>(numbers[kCompleteAt], 0) : 0)};
+              numbers.size() > kCompleteAt ? std::max<std::int64_t>(numbers[kCompleteAt], 0) : 0),
+          .has_all_origins = numbers.size() > kCompleteAt + 1 && numbers[kCompleteAt + 1] == 1};
 }
 
 std::vector<Checkpoint> read_checkpoints(const config::Values& settings, const Peer& peer,

@@ -171,6 +171,9 @@ struct Checkpoint {
   // About when the link last had all that the peer had; 0 if unknown. It tells a new leader how
   // long an outage has lasted.
   base::Timestamp complete_at{0};
+  // For a topic without compaction, true if the link has also taken the batches that the peer has
+  // passed on. Release 0.21.0 takes none, and drops this mark.
+  bool has_all_origins = false;
 
   [[nodiscard]] std::string text() const;
   [[nodiscard]] static Checkpoint from(std::string_view text);

@@ -381,6 +381,16 @@ TEST_F(LinkStops, ACheckpointKnowsWhenItsLinkWasComplete) {
   EXPECT_EQ(coarse_time(Timestamp(7'199'999), -1), Timestamp(3'600'000));
 }
 
+TEST_F(LinkStops, ACheckpointOfAnOlderLeaderLosesTheMarkOfAllOrigins) {
+  make_merged();
+  const auto is_marked = [&] { return checkpoints_of(local(), peer_).at(0).has_all_origins; };
+  EXPECT_TRUE(hears({.last = {.end = Offset(5)}, .has_all_origins = true}));
+  EXPECT_TRUE(is_marked());
+  EXPECT_TRUE(hears({.last = {.end = Offset(9)}}));
+  EXPECT_FALSE(hears({.last = {.end = Offset(7)}, .has_all_origins = true})) << "it reads again";
+  EXPECT_FALSE(is_marked());
+}
+
 TEST(LinkSettlement, APeerTakesBackWhatItHadRead) {
   Settlement settlement;
   settlement.hear({Offset(60)}, {Offset(20)});
