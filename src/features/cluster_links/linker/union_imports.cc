@@ -18,6 +18,8 @@ constexpr std::size_t kScanBytes = std::size_t{1} << 20;
 constexpr std::int64_t kSearchGapMax = 10'000;
 // The response lists all producers of each.
 constexpr std::size_t kOriginQuestionsMax = 100;
+// A peer whose last record has not come after so long may be lost, although its link remains.
+constexpr std::int64_t kOnItsWayMsMax = 300'000;
 
 // The highest end offset of the origin's batches that the log has ever had. links::take_all() keeps
 // that batch, or an empty one in its place, among the origin's last two.
@@ -40,9 +42,10 @@ bool is_past_retention(const Pull& pull, const storage::Log& log, base::Timestam
 bool lacks_former_origin(const Pull& pull, const storage::Log& log,
                          const wire::DescribeProducersResponse::ProducerState& there) {
   const base::ProducerId id = there.producer_id;
+  const bool is_on_its_way = std::ranges::count(pull.target.peer_origins, id) > 0 &&
+                             there.last_timestamp > pull.context->loop->wall_now() - kOnItsWayMsMax;
   if (!record::is_reserved(id) || id == record::kResetProducerId || id == pull.target.own_origin ||
-      std::ranges::count(pull.target.peer_origins, id) > 0 ||
-      is_past_retention(pull, log, there.last_timestamp)) {
+      is_on_its_way || is_past_retention(pull, log, there.last_timestamp)) {
     return false;
   }
   const base::ProducerEpoch epoch(static_cast<std::int16_t>(there.producer_epoch));

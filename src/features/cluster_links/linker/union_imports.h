@@ -40,7 +40,7 @@ class UnionImports {
 
 // Release 0.21.0 took only the records that each source had written itself. For each pull with
 // Origins::kUnknown, this asks the source's leader whether it has records that the log lacks and no
-// peer has written. Returns an error message or an empty string.
+// other link is about to bring. Returns an error message or an empty string.
 rt::Task<std::string> ask_for_origins(client::Channel* channel, const std::vector<PullRef>* pulls);
 
 // Returns the next batches of the pull's own log below `end`, and moves `from` behind them. With
