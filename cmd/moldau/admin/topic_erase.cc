@@ -42,7 +42,8 @@ struct EraseOptions {
   bool execute = false;
 };
 
-// A list that a shell has cut into words keeps its byte order mark and its CRs.
+// A list that a shell has cut into words keeps its byte order mark and its CRs. A spreadsheet adds
+// quotation marks and separators.
 std::string oddity_of(std::string_view key) {
   if (const std::size_t valid = base::valid_utf8_bytes(key); valid < key.size()) {
     return fmt::format("has the byte 0x{:02X} that is not UTF-8",
@@ -52,6 +53,8 @@ std::string oddity_of(std::string_view key) {
   const auto* const control = std::ranges::find_if(key, [](char c) { return c >= 0 && c < ' '; });
   if (control != key.end()) code = fmt::format("U+{:04X}", int{*control});
   if (code) return "has the invisible character " + *code;
+  if (key.starts_with('"') || key.starts_with('\'')) return "begins with a quotation mark";
+  if (key.ends_with(',') || key.ends_with(';')) return "ends with a separator of columns";
   return key.starts_with(' ') || key.ends_with(' ') ? "begins or ends with a blank (U+0020)" : "";
 }
 
@@ -205,9 +208,8 @@ void print_receipt(const eraser::Receipt& receipt, const EraseOptions& options) 
     table.print();
   }
   for (const auto& copy : receipt.copies) std::cout << printable(advice_for(receipt, copy)) << '\n';
-  std::cout << "Not searched: other clusters, what applications have derived, trimmed records of "
-               "copies in the store, backups and snapshots, "
-               "free blocks of the disks, and brokers that were removed.\n";
+  std::cout << "Not searched: other clusters, what applications have derived, backups and "
+               "snapshots, free blocks of the disks, and brokers that were removed.\n";
 }
 
 rt::Task<int> erase_keys(client::Cluster* cluster, const EraseOptions* options) {

@@ -55,8 +55,8 @@ ClientResult<void> check_known(const Order& order, const std::vector<Key>& keys)
         wire::ErrorCode::kResourceNotFound,
         fmt::format(
             "{} has no record with the key {}, so nothing was erased. That key {}, which "
-            "may have come from a file. Remove the character; --keys-file removes only line ends "
-            "and a byte order mark at the start. If the character belongs to the key, give the key "
+            "may have come from a file. Remove all such characters; --keys-file removes only line "
+            "ends and a byte order mark at the start. If they belong to the key, give the key "
             "with --hex",
             order.topic.view(), key.label, key.oddity));
   }

@@ -21,7 +21,7 @@ inline constexpr std::chrono::seconds kWaitMax = std::chrono::days(30);
 struct Key {
   std::string bytes;
   std::string label;  // for messages
-  // A clause, if the key was given with a character that its user cannot see. Such a key must
+  // A clause, if the key was given with a character that may be no part of it. Such a key must
   // exist.
   std::string oddity = {};
   // What the first read has found. A key is known by a value or by a tombstone.
