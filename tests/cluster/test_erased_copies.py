@@ -60,6 +60,12 @@ def a_trimmed_letter_counts_until_its_bytes_are_gone(cluster):
     expect_erased(cluster, "jobs", "jobs", "ann")
 
 
+def a_deleted_topic_of_letters_leaves_no_file(cluster):
+    put(cluster, "dlq.all", (0, "cyd", secret("cyd")))
+    cluster.run("topic", "delete", "dlq.all")
+    expect_erased(cluster, "jobs", "cyd", "cyd", "--if-exists")
+
+
 def lists_are_read_as_people_save_them(cluster, folder):
     cluster.create_topic("listed", 1, *COMPACTED)
     path = folder / "keys.txt"
@@ -76,6 +82,9 @@ def lists_are_read_as_people_save_them(cluster, folder):
     for key, shown in (("\ufeffann", "U+FEFF"), ("ann\r", "U+000D"), ("ann ", "U+0020"),
                        ("ann\u00a0", "U+00A0"), ("m\udcfcller", "0xFC")):
         refused(cluster, shown, "listed", "b\u200bob", key, "--if-exists", "--execute")
+    for text, shown in (('"ann"\r\n', "quotation mark"), ("ann;\r\n", "separator")):
+        path.write_text(text)
+        refused(cluster, shown, "listed", "--keys-file", path, "--if-exists", "--execute")
     path.write_bytes("müller 0\n".encode("cp1252"))
     refused(cluster, "not UTF-8", "listed", "--keys-file", path, "--if-exists", "--execute",
             status=2)
@@ -91,4 +100,5 @@ def test_copies_with_a_value_remain_and_no_key_of_a_list_is_missed(folder):
         forks_remain_until_their_value_is_gone(cluster)
         letters_count_only_with_a_copy_from_that_topic(cluster)
         a_trimmed_letter_counts_until_its_bytes_are_gone(cluster)
+        a_deleted_topic_of_letters_leaves_no_file(cluster)
         lists_are_read_as_people_save_them(cluster, folder)

@@ -163,6 +163,24 @@ def deleted_topics_are_awaited_and_a_drill_is_named(site, folder):
     expect(copies == [("restore", spare.id)], f"{copies}")
 
 
+def objects_of_trimmed_and_deleted_letters_count(site):
+    site.tiered("jobs", 1, "cleanup.policy=compact")
+    site.tiered("dlq.jobs", 1, "errors.deadletterqueue.group.enable=true")
+    put(site, "dlq.jobs", "gus")
+    site.write("dlq.jobs", ["later"])
+    site.tier("sync")
+    site.run("topic", "trim", "dlq.jobs", "--before", 2, "--execute")
+    receipt = erase(site, "jobs", "gus", "--if-exists", status=1)
+    expect(remains(receipt, "store", "keeps trimmed records"), f"{receipt}")
+    erase(site, "jobs", "nobody", "--if-exists")
+    site.run("topic", "trim", "dlq.jobs", "--before", "end", "--execute")
+    receipt = erase(site, "jobs", "gus", "--if-exists", status=1, wait=1)
+    expect(remains(receipt, "store", "file.delete.delay.ms"), f"{receipt}")
+    site.run("topic", "delete", "dlq.jobs")
+    erase(site, "jobs", "gus", "--if-exists")
+    expect_gone(site, site.store, "gus")
+
+
 def rescued_records_count_only_with_a_value(site):
     site.tiered("lost", 1, "cleanup.policy=compact")
     put(site, "lost", "eve")
@@ -182,5 +200,6 @@ def test_an_erasure_clears_or_names_each_object(folder):
     with Site(folder, "main", 1, SETTINGS) as site:
         a_trim_and_interrupted_uploads_hide_no_value(site)
         deleted_topics_are_awaited_and_a_drill_is_named(site, folder)
+        objects_of_trimmed_and_deleted_letters_count(site)
         rescued_records_count_only_with_a_value(site)
         objects_that_no_leader_replaces_are_named(site)

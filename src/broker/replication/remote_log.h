@@ -46,6 +46,13 @@ struct FoundBeside {
   std::vector<std::string> restorers;  // the clusters that have restored the topic
 };
 
+// A partition of a copy of the erased topic, whose objects may have records that no read shows.
+struct TrimmedCopy {
+  base::TopicIdPartition id;
+  base::Offset log_start{0};
+  std::string remedy;  // a sentence, for an object that has other records too
+};
+
 // A partition's records in the store. The partition owns it, as one of its observers.
 class RemoteLog : public PartitionObserver {
  public:
@@ -138,6 +145,9 @@ class RemoteStorage : public PartitionFeature {
   virtual rt::Task<FoundBeside> search_beside(SearchBeside search) = 0;
   // Must be awaited after the partitions have stopped.
   virtual rt::Task<> stop() = 0;
+  // Returns the objects that have a value of the keys below the log start of those partitions.
+  virtual rt::Task<std::vector<LeftObjects>> search_trimmed(std::vector<TrimmedCopy> copies,
+                                                            const storage::DroppedSearch* keys) = 0;
 
  private:
   bool enabled_;

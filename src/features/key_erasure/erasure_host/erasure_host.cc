@@ -12,15 +12,18 @@
 #include "apis/may.h"
 #include "apis/response_sizes.h"
 #include "base/key_hashes.h"
+#include "base/number_text.h"
 #include "base/text.h"
 #include "config/link_settings.h"
 #include "config/protection.h"
+#include "config/share_settings.h"
 #include "config/tier_settings.h"
 #include "erasure/verdict.h"
 #include "erasure/wipe_rule.h"
 #include "erasure_host/topic_copies.h"
 #include "link_state/promotion_history.h"
 #include "link_state/topic_state.h"
+#include "metadata/deletion_debts.h"
 #include "metadata/reserved_topics.h"
 #include "rt/call.h"
 #include "rt/work.h"
@@ -101,10 +104,13 @@ rt::Task<ReplicaLook> erase_here(ApiContext* shard, base::TopicIdPartition id, E
 
 // A trim leaves its records in the segment in which the log now starts.
 struct FirstSegment {
-  std::string path = {};  // empty if no record was trimmed
+  std::vector<std::string> paths = {};  // with those before it that the log has yet to delete
   base::Offset log_start{0};
+  base::Offset cleaned_upto{0};
+  bool leads = false;
   std::string failure = {};
 };
+using TrimQuestion = PartitionQuestion<FirstSegment, bool>;
 
 rt::Task<FirstSegment> first_segment_here(ApiContext* shard, base::TopicIdPartition id,
                                           bool /*terms*/) {
@@ -112,35 +118,39 @@ rt::Task<FirstSegment> first_segment_here(ApiContext* shard, base::TopicIdPartit
   if (partition == nullptr) co_return FirstSegment{};
   const Partition::Use use(*partition);
   if (!partition->live()) co_return FirstSegment{};
-  const base::Offset start = partition->log()->log_start_offset();
-  if (start <= base::Offset(0)) co_return FirstSegment{};
+  FirstSegment first{.log_start = partition->log()->log_start_offset(),
+                     .cleaned_upto = partition->log()->cleaned_upto(),
+                     .leads = partition->is_leader()};
+  if (first.log_start <= base::Offset(0)) co_return FirstSegment{};
   const std::string folder = partition->log()->path();
   // The journal may have records that the segment's file still lacks.
   auto flushed = co_await partition->log()->prepare();
   if (flushed && partition->live()) flushed = co_await partition->log()->flush();
-  if (!flushed) co_return FirstSegment{.path = folder, .failure = flushed.error().message};
+  if (!flushed) co_return FirstSegment{.paths = {folder}, .failure = flushed.error().message};
   const auto files = co_await shard->loop().disk().list_files(folder);
-  if (!files) co_return FirstSegment{.path = folder, .failure = files.error().to_string()};
-  std::set<std::string> segments;
+  if (!files) co_return FirstSegment{.paths = {folder}, .failure = files.error().to_string()};
   for (const rt::FileEntry& file : *files) {
-    if (file.name.ends_with(".log")) segments.insert(file.name);
+    const base::Offset begin(base::leading_integer(file.name).value_or(0));
+    if (!file.name.ends_with(".log") || begin > first.log_start) continue;
+    first.paths.push_back(folder + "/" + file.name);
   }
-  if (segments.empty()) co_return FirstSegment{};
-  co_return FirstSegment{.path = folder + "/" + *segments.begin(), .log_start = start};
+  co_return first;
 }
 
 // The reason is empty if no trimmed record of the segment has a value of the keys.
-rt::Task<storage::LeftFile> search_trimmed(rt::Loop* loop, FirstSegment segment,
-                                           storage::DroppedSearch search) {
+rt::Task<storage::LeftFile> search_trimmed(rt::Loop* loop, FirstSegment segment, std::string path,
+                                           storage::DroppedSearch search, std::string remedy) {
   using storage::LeftFile;
-  const auto failed = [&segment](const std::string& why) {
-    return LeftFile{.reason = segment.path + " cannot be searched: " + why};
+  const auto failed = [&path](const std::string& why) {
+    return LeftFile{.reason = path + " cannot be searched: " + why};
   };
   if (!segment.failure.empty()) co_return failed(segment.failure);
   const auto keys = std::make_shared<const base::KeyHashes>(search.salt, search.key_hashes.span());
-  std::uint64_t& searched = (*search.searched)[segment.path];
+  // Compaction writes the file anew.
+  std::uint64_t& searched =
+      (*search.searched)[path + " " + std::to_string(segment.cleaned_upto.value())];
   for (const std::uint64_t upto = searched + kTrimmedSearchBytesMax; searched < upto;) {
-    auto read = co_await storage::read_aside(loop, segment.path, searched);
+    auto read = co_await storage::read_aside(loop, path, searched);
     if (!read) co_return failed(read.error().message);
     const std::size_t kept = std::erase_if(read->batches, [&segment](const auto& batch) {
       return batch.header().base_offset >= segment.log_start;
@@ -151,24 +161,28 @@ rt::Task<storage::LeftFile> search_trimmed(rt::Loop* loop, FirstSegment segment,
     });
     if (!found) co_return failed(found.error().message);
     if (*found) {
-      co_return LeftFile{.reason = segment.path +
-                                   " keeps trimmed records, and has a value of one of the keys. "
-                                   "Trim that partition to its end",
-                         .lasting = true};
+      co_return LeftFile{
+          .reason = path + " keeps trimmed records, and has a value of one of the keys. " + remedy,
+          .lasting = true};
     }
     if (kept > 0) co_return LeftFile{};
     searched = read->end;
   }
-  co_return LeftFile{.reason = segment.path + " is being searched for the keys"};
+  co_return LeftFile{.reason = path + " is being searched for the keys"};
 }
 
-config::TopicConfig erased_config(const BrokerServices& broker, const metadata::Image& image,
-                                  const base::TopicName& topic) {
+config::Layers erasure_layers(const BrokerServices& broker, const metadata::Image& image) {
   using enum metadata::ResourceType;
   config::Layers layers = broker.config().layers;
   layers.set_dynamic(image.configs(kBroker, std::to_string(broker.node_id().value())),
                      image.configs(kBroker, ""));
-  return config::resolve_topic(layers, image.configs(kTopic, topic.view()));
+  return layers;
+}
+
+config::TopicConfig erased_config(const BrokerServices& broker, const metadata::Image& image,
+                                  const base::TopicName& topic) {
+  return config::resolve_topic(erasure_layers(broker, image),
+                               image.configs(metadata::ResourceType::kTopic, topic.view()));
 }
 
 // Why no key of the topic may be erased; empty if one may.
@@ -362,7 +376,7 @@ rt::Task<> ErasureHost::clear_disks(Run* run, const CompactRequest* request,
   add_leftovers(erasure::kInFile, co_await disks.unwiped(run->wipes), *response);
 }
 
-// A copy that is not compacted loses a value only by a trim, after which no read shows it.
+// No read of a copy shows what it has trimmed. Each leader speaks for the store too.
 rt::Task<> ErasureHost::search_trimmed_copies(const metadata::Image* image, const TopicCopies* made,
                                               storage::DroppedSearch search,
                                               CompactResponse* response) {
@@ -371,9 +385,8 @@ rt::Task<> ErasureHost::search_trimmed_copies(const metadata::Image* image, cons
   for (const TopicCopies::Suspect& other : made->suspects()) {
     if (other.takes_letters) names.insert(other.name);
   }
-  std::vector<PartitionQuestion<FirstSegment, bool>> questions;
+  std::vector<TrimQuestion> questions;
   for (const base::TopicName& name : names) {
-    if (erased_config(*broker_, *image, name).cleanup_compact) continue;
     const metadata::Topic* topic = image->topic(name.view());
     for (const auto& [index, registration] : topic->partitions) {
       const auto located = locate(shard, topic, wire::ErrorCode::kNone, index);
@@ -382,11 +395,28 @@ rt::Task<> ErasureHost::search_trimmed_copies(const metadata::Image* image, cons
   }
   questions = co_await ask_partitions(shard, std::move(questions), &first_segment_here);
   std::vector<storage::LeftFile> left;
-  for (const auto& question : questions) {
-    if (question.answer.path.empty()) continue;
-    left.push_back(co_await search_trimmed(&broker_->loop0(), question.answer, search));
+  std::vector<TrimmedCopy> tiered;
+  for (const TrimQuestion& question : questions) {
+    const FirstSegment& first = question.answer;
+    if (first.paths.empty() && !first.leads) continue;
+    const metadata::Topic& topic = *image->topic(question.at.id.topic_id);
+    const std::string remedy =
+        erased_config(*broker_, *image, topic.name).cleanup_compact
+            ? "Run `moldau topic erase " + topic.name.value() + " --if-exists` with these keys"
+            : "Trim " + base::TopicPartition{topic.name, question.at.id.partition}.to_string() +
+                  " to its end";
+    if (first.leads && metadata::may_have_objects(*image, topic)) {
+      tiered.push_back({.id = question.at.id, .log_start = first.log_start, .remedy = remedy});
+    }
+    for (const std::string& path : first.paths) {
+      left.push_back(co_await search_trimmed(&broker_->loop0(), first, path, search, remedy));
+    }
   }
   add_leftovers(erasure::kInFile, left, *response);
+  if (RemoteStorage* store = shard.replicas().remote_storage()) {
+    const auto objects = co_await store->search_trimmed(std::move(tiered), &search);
+    add_leftovers(erasure::kInStore, objects, *response);
+  }
 }
 
 rt::Task<CompactResponse> ErasureHost::compact(RequestContext context, CompactRequest request) {
@@ -413,7 +443,9 @@ rt::Task<CompactResponse> ErasureHost::compact(RequestContext context, CompactRe
     broker_->shard(0).audit().topic_refusal(context, "delete", topic->name.view(), ban);
     co_return refuse(kPolicyViolation, std::move(ban));
   }
-  const TopicCopies made(*image, *topic);
+  const TopicCopies made(
+      *image, *topic,
+      config::resolve_share_group(erasure_layers(*broker_, *image), {}).dead_letter_prefix);
   describe_erased(*broker_, *image, *topic, made, response);
   response.batch_bytes_max = std::min(settings.message_bytes_max, settings.segment_bytes);
   response.min_compaction_lag_ms = settings.min_compaction_lag.count();

@@ -62,8 +62,9 @@ std::vector<std::string> ids_of_lives(const metadata::Image& image, const metada
 
 }  // namespace
 
-TopicCopies::TopicCopies(const metadata::Image& image, const metadata::Topic& topic)
-    : image_(&image), names_{topic.name.value()} {
+TopicCopies::TopicCopies(const metadata::Image& image, const metadata::Topic& topic,
+                         std::string letter_prefix)
+    : image_(&image), letter_prefix_(std::move(letter_prefix)), names_{topic.name.value()} {
   std::map<base::TopicId, Descent> strangers = descents_in(image);
   strangers.erase(topic.id);
   const std::vector<std::string> lives = ids_of_lives(image, topic);
@@ -104,11 +105,11 @@ bool TopicCopies::has_name(std::string_view name) const {
          (*at == name || (name.size() >= kOriginStemMin && at->starts_with(name)));
 }
 
-// Of a name that no topic has now.
+// Of a deleted topic's name.
 bool TopicCopies::was_copy(std::string_view name) const {
   constexpr std::string_view kConflicts = ".conflicts";
   const std::string_view origin = metadata::named_origin(name);
-  return has_name(name) || has_name(origin) ||
+  return has_name(name) || has_name(origin) || name.starts_with(letter_prefix_) ||
          (origin.ends_with(kConflicts) &&
           has_name(origin.substr(0, origin.size() - kConflicts.size())));
 }
@@ -134,7 +135,14 @@ storage::FileKin TopicCopies::kin_of(const base::TopicName& name) const {
   const auto has_letters = [&](const Suspect& one) {
     return one.takes_letters && one.name == name;
   };
-  return copies_.contains(name) || std::ranges::any_of(suspects_, has_letters) ? kCopy : kStranger;
+  // The files of a deleted topic have the name of its successor.
+  const auto had_records = [&](const base::TopicId& id) {
+    return deleted_forks_.contains(id) || was_copy(name.view());
+  };
+  const bool is_copy =
+      copies_.contains(name) || std::ranges::any_of(suspects_, has_letters) ||
+      std::ranges::any_of(metadata::deleted_topics_named(*image_, name.view()), had_records);
+  return is_copy ? kCopy : kStranger;
 }
 
 }  // namespace moldau::broker

@@ -22,14 +22,16 @@ class TopicCopies {
     base::LeaderEpoch fork_epoch{0};  // of a fork whose source is not known
   };
 
-  // The image has to outlive this.
-  TopicCopies(const metadata::Image& image, const metadata::Topic& topic);
+  // The image has to outlive this. A deleted topic has no settings, so only `letter_prefix` tells
+  // whether it may have taken dead letters.
+  TopicCopies(const metadata::Image& image, const metadata::Topic& topic,
+              std::string letter_prefix);
 
   [[nodiscard]] const std::set<base::TopicName>& copies() const { return copies_; }
   [[nodiscard]] const std::vector<Suspect>& suspects() const { return suspects_; }
   // Of the topic and its copies, deleted forks too.
   [[nodiscard]] std::vector<base::TopicName> names() const;
-  // The deleted topics of its name and the deleted copies that may still have objects.
+  // The deleted topics of its name, of copies and of dead letters, which may still have objects.
   [[nodiscard]] std::vector<base::TopicId> deleted() const;
   [[nodiscard]] storage::FileKin kin_of(const base::TopicName& name) const;
 
@@ -38,6 +40,7 @@ class TopicCopies {
   [[nodiscard]] bool was_copy(std::string_view name) const;
 
   const metadata::Image* image_;
+  std::string letter_prefix_;
   std::set<std::string, std::less<>> names_;
   std::set<base::TopicName> copies_;
   std::set<base::TopicId> deleted_forks_;

@@ -50,7 +50,7 @@ class CopiesOfATopic : public ::testing::Test {
                              .value = std::to_string(id.value().lsb)});
   }
   const metadata::Image& image() { return delta_.image(); }
-  TopicCopies of(const std::string& name) { return {image(), *image().topic(name)}; }
+  TopicCopies of(const std::string& name) { return {image(), *image().topic(name), "dlq."}; }
   std::string copies(const std::string& name) {
     return base::join(of(name).copies(), " ", [](const auto& one) { return one.value(); });
   }
@@ -84,7 +84,7 @@ TEST_F(CopiesOfATopic, AreAllThatWasMadeOfItAlsoThroughADeletedFork) {
   EXPECT_EQ(of("players").kin_of(base::TopicName("players.diverged-3")), kErased);
   EXPECT_EQ(of("players").kin_of(base::TopicName("wallets-then")), kStranger);
   create("then");
-  EXPECT_EQ(of("players").kin_of(base::TopicName("then")), kStranger);
+  EXPECT_EQ(of("players").kin_of(base::TopicName("then")), kCopy);
 }
 
 TEST_F(CopiesOfATopic, IncludeThoseOfADeletedTopicOfItsName) {
@@ -107,6 +107,17 @@ TEST_F(CopiesOfATopic, MayBeDeadLettersOrForksWithoutANote) {
   EXPECT_EQ(suspects("players"), "dlq.jobs of-old old");
   EXPECT_EQ(of("players").kin_of(base::TopicName("dlq.jobs")), storage::FileKin::kCopy);
   EXPECT_EQ(of("players").kin_of(base::TopicName("old")), storage::FileKin::kStranger);
+}
+
+TEST_F(CopiesOfATopic, MayHaveBeenInADeletedTopicOfDeadLetters) {
+  create("players");
+  create("wallets");
+  const base::TopicId letters = create("dlq.jobs");
+  remove("wallets");
+  remove("dlq.jobs");
+  EXPECT_EQ(of("players").deleted(), std::vector{letters});
+  EXPECT_EQ(of("players").kin_of(base::TopicName("dlq.jobs")), storage::FileKin::kErased);
+  EXPECT_EQ(of("players").kin_of(base::TopicName("wallets")), storage::FileKin::kStranger);
 }
 
 TEST_F(CopiesOfATopic, LeaveALimitedNumberOfNotes) {

@@ -3,15 +3,18 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 
+#include "base/endian.h"
 #include "base/number_text.h"
 #include "base/result.h"
 #include "rt/work.h"
 #include "storage/erasure.h"
 #include "tier/names.h"
 #include "tiering/debts.h"
+#include "tiering/orphans.h"
 #include "tiering/rescue.h"
 
 namespace moldau::broker {
@@ -37,6 +40,9 @@ struct ObjectSearch {
   rt::Task<objects::Result<Rescued>> read_rescued(const tiering::Archive* archive,
                                                   tier::Manifest manifest);
   rt::Task<objects::Result<void>> search_rescued(std::string rescued);
+  rt::Task<objects::Result<bool>> read_trimmed(const tiering::Archive* archive, tier::ObjectId id,
+                                               const TrimmedCopy* copy);
+  rt::Task<objects::Result<void>> search_trimmed(const TrimmedCopy* copy);
   rt::Task<objects::Result<void>> search_all();
   rt::Task<objects::Result<void>> find_restorers();
 
@@ -120,6 +126,75 @@ rt::Task<objects::Result<void>> ObjectSearch::search_rescued(std::string rescued
   co_return objects::Result<void>();
 }
 
+// False if the object is named.
+rt::Task<objects::Result<bool>> ObjectSearch::read_trimmed(const tiering::Archive* archive,
+                                                           tier::ObjectId id,
+                                                           const TrimmedCopy* copy) {
+  const std::string key = tier::object_key(archive->prefix(), id, tier::kBatchesSuffix);
+  // It has no value below this offset.
+  std::uint64_t& searched = (*asked.keys->searched)[key];
+  if (std::cmp_greater_equal(searched, copy->log_start.value())) co_return true;
+  if (read_bytes >= kRescuedSearchBytesMax) {
+    found.left.emplace_back(key + " is being searched for the keys", false);
+    co_return false;
+  }
+  if (id.base == copy->log_start) {
+    // Only a first batch that reaches into the log has trimmed records.
+    const auto head = CO_TRY(co_await tier->store().get_range(key, 0, sizeof(std::int64_t), limit));
+    if (head.size() == sizeof(std::int64_t) &&
+        base::load_be<std::int64_t>(head.data()) == id.base.value()) {
+      searched = static_cast<std::uint64_t>(id.base.value());
+      co_return true;
+    }
+  }
+  tiering::Orphan object = CO_TRY(co_await tiering::read_orphan(archive, id));
+  const bool stays = object.end() > copy->log_start;
+  for (const record::BatchView& batch : object.batches) read_bytes += batch.header().size();
+  std::erase_if(object.batches,
+                [copy](const auto& one) { return one.header().base_offset >= copy->log_start; });
+  const auto keys =
+      std::make_shared<const base::KeyHashes>(asked.keys->salt, asked.keys->key_hashes.span());
+  const auto has_value = co_await rt::run_work(tier->loop(), [keys, batches = object.batches] {
+    return storage::has_value_of(*keys, batches);
+  });
+  if (!object.is_damaged && !has_value.value_or(true)) {
+    searched = stays ? static_cast<std::uint64_t>(copy->log_start.value()) : UINT64_MAX;
+    co_return true;
+  }
+  found.left.emplace_back(
+      key + " keeps trimmed records, and " +
+          (has_value.value_or(false) ? "has a value of one of the keys. " : "is damaged. ") +
+          (stays ? copy->remedy : "Its leader deletes it after file.delete.delay.ms"),
+      stays);
+  co_return false;
+}
+
+// The listing has the objects in use, those that wait for their deletion, and orphans.
+rt::Task<objects::Result<void>> ObjectSearch::search_trimmed(const TrimmedCopy* copy) {
+  const tiering::Archive archive = tier->archive(copy->id, limit);
+  const tiering::Stored stored = CO_TRY(co_await archive.load());
+  if (stored.manifest.state == tier::State::kTakenOver) co_return objects::Result<void>();
+  std::set<std::string> folders = CO_TRY(co_await archive.inherited_prefixes(&stored.manifest));
+  folders.insert(archive.prefix());
+  for (const std::string& folder : folders) {
+    objects::ListRequest request{.prefix = folder};
+    do {
+      objects::Page page = CO_TRY(co_await tier->store().list(request, limit));
+      request.from = std::move(page.next);
+      std::vector<std::string> keys;
+      for (objects::Entry& entry : page.entries) keys.push_back(std::move(entry.key));
+      for (const tier::ObjectId& id : tiering::segments_among(keys)) {
+        if (id.base > copy->log_start) {
+          request.from.clear();  // Keys begin with their offset.
+        } else if (!CO_TRY(co_await read_trimmed(&archive, id, copy))) {
+          co_return objects::Result<void>();
+        }
+      }
+    } while (!request.from.empty());
+  }
+  co_return objects::Result<void>();
+}
+
 rt::Task<objects::Result<void>> ObjectSearch::search_all() {
   CO_TRY(co_await search_topic(asked.id, asked.tiered_partitions,
                                "a partition that is not tiered now"));
@@ -160,6 +235,21 @@ rt::Task<FoundBeside> find_left_objects(tiering::Tier* tier, SearchBeside asked)
   }
   search.found.left.emplace_back("the store was not searched: " + failure, false);
   co_return std::move(search.found);
+}
+
+rt::Task<std::vector<LeftObjects>> find_trimmed_objects(tiering::Tier* tier,
+                                                        std::vector<TrimmedCopy> copies,
+                                                        const storage::DroppedSearch* keys) {
+  ObjectSearch search{.tier = tier, .asked = {.keys = keys}};
+  std::string failure = tier->read_trouble();
+  for (std::size_t i = 0; i < copies.size() && failure.empty(); ++i) {
+    const auto searched = co_await search.search_trimmed(&copies[i]);
+    if (!searched) failure = searched.error().message;
+  }
+  if (!failure.empty()) {
+    search.found.left.emplace_back("the store was not searched: " + failure, false);
+  }
+  co_return std::move(search.found.left);
 }
 
 }  // namespace moldau::broker

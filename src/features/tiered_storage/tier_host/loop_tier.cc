@@ -53,6 +53,12 @@ class LoopTier final : public RemoteStorage {
     co_return co_await find_left_objects(&partitions().tier(), std::move(search));
   }
 
+  rt::Task<std::vector<LeftObjects>> search_trimmed(std::vector<TrimmedCopy> copies,
+                                                    const storage::DroppedSearch* keys) override {
+    if (!enabled() || copies.empty()) co_return std::vector<LeftObjects>();
+    co_return co_await find_trimmed_objects(&partitions().tier(), std::move(copies), keys);
+  }
+
   rt::Task<> stop() override {
     if (partitions_ != nullptr) co_await partitions_->stop();
   }
