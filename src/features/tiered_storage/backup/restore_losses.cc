@@ -172,10 +172,13 @@ std::set<base::GroupId> name_lost_state(Job& job, const OldCluster& old,
     if (group == groups.end() || std::ranges::none_of(group->second, has_read)) continue;
     named.insert(group->first);
     name_loss(job, word::kMissing, "group " + group->first.value(),
-              fmt::format("{} was not tiered, so the application has lost its state, and only "
-                          "--accept-loss restores its offsets. Reset it, so that it processes its "
-                          "input again: see `moldau help restore#a-group-skips-records`",
-                          name));
+              fmt::format("{} was not tiered, so the application has lost its state, and {}. "
+                          "Reset it, so that it processes its input again: see `moldau help "
+                          "restore#a-group-skips-records`",
+                          name,
+                          job.request().accept_loss
+                              ? "its restored offsets pass over the input of that state"
+                              : "only --accept-loss restores its offsets"));
   }
   return named;
 }
