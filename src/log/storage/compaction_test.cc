@@ -182,6 +182,29 @@ TEST(CompactionRun, LeavesOtherLogsAlone) {
   EXPECT_LT(records_of(world, *log).size(), 50U);
 }
 
+// Regression: a reader took the gaps for damage, since no compaction of the log had ended.
+TEST(CompactionRun, LeavesNoDamageWhenThePolicyChangesDuringTheFirstRun) {
+  StorageOptions slow = quick_cleaner();
+  slow.cleaner->io_bytes_per_second = 20'000;
+  slow.store.tail_cache_bytes_max = 0;
+  World world(1, slow);
+  world.start();
+  LogOptions options = compacted();
+  Log* log = world.open("t", 0, options);
+  put_rounds(world, *log, 100);
+  const std::uint64_t before = log->size_bytes();
+  ASSERT_TRUE(world.simulation.run_until([&] { return log->size_bytes() < before; }, 1min));
+  options.cleanup_compact = false;
+  log->set_options(options);
+  world.simulation.run_for(2s);
+  ASSERT_LT(log->cleaned_upto(), Offset(0));
+  const auto records = records_of(world, *log);
+  EXPECT_LT(records.size(), 1000U);
+  EXPECT_TRUE(records.contains(Offset(999)));
+  EXPECT_FALSE(log->lost_from().has_value());
+  EXPECT_TRUE(log->wanted().empty());
+}
+
 // log.cleaner.* may change while the node runs: how many logs at a time, and how fast.
 TEST(CompactionRun, FollowsSettingsThatChangeMeanwhile) {
   const base::Milliseconds64 backoff(100);
