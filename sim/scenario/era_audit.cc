@@ -128,7 +128,7 @@ class EraAudit {
         restore({.from = world_->cluster_id(), .life = life}, known_);
     if (!restored) return false;
     const RecordSet lacking =
-        (history.held & tiered & ledger.owed()) - restored->served.records() - person_->in_gaps;
+        (history.held & tiered & ledger.owed()) - restored->served.records() - history.in_gaps;
     std::string wrong = alarms_of(restored->response) + restored->served.obstacle +
                         ledger.wrongly_served(restored->served, history.deleted, history.replaced);
     if (!lacking.empty()) wrong += " it lacks " + ledger.text_of(lacking);

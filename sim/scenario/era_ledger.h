@@ -45,8 +45,9 @@ struct History {
   RecordSet undecided;  // of transactions that were open when the disks were copied
   RecordSet given_up;   // by its operator's commands and settings
   RecordSet deleted;
-  RecordSet replaced;                    // of those given up: by a later record of their key
-  RecordSet brought;                     // their bytes were on the disks that it began with
+  RecordSet replaced;  // of those given up: by a later record of their key
+  RecordSet brought;   // their bytes were on the disks that it began with
+  RecordSet in_gaps;   // that `tier give-up` has named, and that only a cache may still serve
   std::set<std::string> emptied;         // topics whose objects go when it takes over
   std::set<std::string> deleted_topics;  // likewise, at each take-over
 };
@@ -74,6 +75,9 @@ class EraLedger {
   [[nodiscard]] RecordSet owed() const { return acknowledged_ - released_; }
   [[nodiscard]] std::string text_of(const RecordSet& records) const;
 
+  // A later record of its key.
+  [[nodiscard]] bool has_successor(std::size_t number, const RecordSet& among) const;
+
   void acknowledge(History& history, std::size_t number);
   // What a copy gives up stays owed until it takes over.
   void give_up(History& history, const RecordSet& records);
@@ -99,8 +103,6 @@ class EraLedger {
   RecordSet ever_synced;
 
  private:
-  [[nodiscard]] bool has_successor(std::size_t number, const RecordSet& among) const;
-
   std::vector<EraRecord> records_;
   RecordSet acknowledged_;
   RecordSet released_;

@@ -217,8 +217,7 @@ wire::ManageTierResponse EraOperator::run(const EraSite& site,
 
 std::optional<wire::ManageTierResponse> EraOperator::sync(const EraSite& site) {
   auto response = run(site, client::tier_request(wire::TierCommand::kSync, kEraJobPatience));
-  // A broker may still serve a range that was given up, from its cache.
-  if (!may_have_holes && client::is_safe(response) && !rules_.after_sync(site)) return std::nullopt;
+  if (client::is_safe(response) && !rules_.after_sync(site)) return std::nullopt;
   return response;
 }
 
@@ -270,12 +269,12 @@ std::optional<EraRestore> EraOperator::restore_into(EraSite& spare, const Restor
   const auto is_of_offsets = [](const auto& finding) {
     return finding.subject == "offsets" && finding.kind == wire::tier_word::kBehind;
   };
-  const bool vouches = known != nullptr && !may_have_holes && client::is_safe(restored.response) &&
-                       std::ranges::none_of(restored.response.findings, is_of_offsets);
-  if (vouches && !rules_.after_restore(spare, restored.served.records(), *known, before)) {
-    return std::nullopt;
-  }
-  return restored;
+  if (known == nullptr || may_have_holes || !client::is_safe(restored.response)) return restored;
+  const RecordSet served = restored.served.records();
+  const bool well = rules_.after_restore(spare, served, *known, before) &&
+                    (std::ranges::any_of(restored.response.findings, is_of_offsets) ||
+                     rules_.skips_no_work(spare, served, *known));
+  return well ? std::optional(std::move(restored)) : std::nullopt;
 }
 
 std::optional<EraRestore> EraOperator::restore(const RestoreFlags& flags, const RecordSet* known) {
@@ -322,12 +321,15 @@ void EraOperator::accept_gaps(EraSite& site, const base::TopicPartition& id,
     if (finding.kind != wire::tier_word::kGiveUp || words.size() != 3) continue;
     const base::Offset first(base::parse_integer(words[0]).value_or(0));
     const base::Offset last(base::parse_integer(words[2]).value_or(-1));
-    for (const std::size_t number : ledger.of_topic(id.topic.view())) {
+    RecordSet gap = ledger.of_topic(id.topic.view());
+    std::erase_if(gap, [&](std::size_t number) {
       const EraRecord& one = ledger.at(number);
-      if (one.partition != id.partition || one.offset > last) continue;
-      if (one.offset >= first) in_gaps.insert(number);
-      for (History* history : {&site.history, &ledger.synced}) {
-        if (history->replaced.contains(number)) history->deleted.erase(number);
+      return one.partition != id.partition || one.offset < first || one.offset > last;
+    });
+    site.history.in_gaps += (gap & site.history.held) - site.in_logs();
+    for (History* history : {&site.history, &ledger.synced}) {
+      for (const std::size_t number : history->replaced) {
+        if (ledger.has_successor(number, gap)) history->deleted.erase(number);
       }
     }
   }

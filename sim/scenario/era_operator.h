@@ -70,8 +70,6 @@ class EraOperator {
 
   [[nodiscard]] EraRules& rules() { return rules_; }
 
-  // At the offsets that were given up. A broker may still serve them from its cache.
-  RecordSet in_gaps;
   // Else no finding may advise to give records up.
   bool may_have_holes = false;
   std::size_t may_be_torn_below = 0;  // the number of a record

@@ -52,8 +52,8 @@ void EraRules::add_bill(std::size_t order, RecordSet invoices) {
 
 bool EraRules::after_sync(const EraSite& site) {
   const EraLedger& ledger = world_->ledger();
-  const RecordSet lacking =
-      (site.history.held & world_->tiered_at(site) & ledger.owed()) - world_->in_store();
+  const RecordSet lacking = (site.history.held & world_->tiered_at(site) & ledger.owed()) -
+                            world_->in_store() - site.history.in_gaps;
   return lacking.empty() ||
          world_->fail("a sync succeeds, and the store lacks " + ledger.text_of(lacking));
 }
@@ -84,6 +84,11 @@ bool EraRules::after_restore(const EraSite& site, const RecordSet& served, const
   if (const RecordSet synced = absent & ledger.synced.held; !synced.empty()) {
     return world_->fail("a restore succeeds, and lacks " + ledger.text_of(synced));
   }
+  return keeps_hold(site, before);
+}
+
+bool EraRules::skips_no_work(const EraSite& site, const RecordSet& served, const RecordSet& known) {
+  EraLedger& ledger = world_->ledger();
   if (bills_.empty()) return true;
   const auto offsets = world_->ask(site, &offsets_of_billing);
   if (!offsets) return world_->fail("the job's offsets: " + offsets.error().message);
@@ -96,7 +101,7 @@ bool EraRules::after_restore(const EraSite& site, const RecordSet& served, const
     }
     world_->mark("restored job repeats its work");
   }
-  return keeps_hold(site, before);
+  return true;
 }
 
 bool EraRules::after_removal(const Stored& before) {

@@ -36,6 +36,8 @@ class EraRules {
   // `known`: the records of the cluster that has written the store last.
   [[nodiscard]] bool after_restore(const EraSite& site, const RecordSet& served,
                                    const RecordSet& known, const Stored& before);
+  [[nodiscard]] bool skips_no_work(const EraSite& site, const RecordSet& served,
+                                   const RecordSet& known);
   [[nodiscard]] bool after_removal(const Stored& before);
 
  private:

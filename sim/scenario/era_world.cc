@@ -187,7 +187,7 @@ bool EraWorld::verify(EraSite& site, Served* into) {
   Served served = read(site);
   // A copy may have had the last copy of a record, and deleted it as its operator asked.
   RecordSet accounted = kept();
-  for (const EraSite* twin : twins_) accounted += twin->history.given_up;
+  for (const EraSite* twin : twins_) accounted += twin->history.given_up & left_to_copies_;
   const std::string broken = ledger_.observe(site.history, served, accounted);
   if (into != nullptr) *into = std::move(served);
   return broken.empty() ? problems_.empty() : fail(site.name() + ": " + broken);
@@ -237,7 +237,10 @@ void EraWorld::destroy(const std::function<void()>& fault) {
   };
   const RecordSet kept_before = kept();
   const RecordSet given_up_before = given_up();
+  const RecordSet stored_before = in_store();
   fault();
+  left_to_copies_ +=
+      stored_before - in_store() - (owner() != nullptr ? owner()->in_logs() : RecordSet());
   const RecordSet destroyed =
       (kept_before + (given_up_before - given_up()) - kept()) & ledger_.owed();
   note("the fault destroys " + ledger_.text_of(destroyed));

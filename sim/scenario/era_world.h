@@ -92,6 +92,7 @@ class EraWorld {
   Bucket store_;
   std::string cluster_id_;
   EraLedger ledger_;
+  RecordSet left_to_copies_;  // a fault took them from the store, and no log of the owner had them
   std::list<EraSite> sites_;
   std::vector<EraSite*> twins_;  // that are not discarded
 };

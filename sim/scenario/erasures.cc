@@ -28,8 +28,6 @@ constexpr std::uint64_t kErasureStream = 0x6572617365000000ULL;
 constexpr std::int32_t kPeoplePartitions = 2;
 constexpr int kErasedPeople = 3;
 constexpr int kErasureAttemptsMax = 6;
-// An upload that arrives after its topic's deletion stays until the brokers delete once more.
-constexpr base::Duration kSecondDeletionAfter = 2min;
 
 base::TopicName people_topic() { return base::TopicName(kCompactedTopic); }
 std::string person_key(int person) { return "person-" + std::to_string(person); }
@@ -194,8 +192,6 @@ class ErasureWorld {
         return names_all((*receipt)->remaining, person) && world_.heal();
       }
       if (!world_.heal() || (*receipt && !delete_named_fork((*receipt)->remaining))) return false;
-      if (why.contains("of a deleted topic") && !trial().run_for(kSecondDeletionAfter))
-        return false;
     }
     trial().problems().add("an erasure does not end in a cluster that is well: " + why);
     return false;
