@@ -14,6 +14,7 @@
 #include "sim/scenario/keyed_load.h"
 #include "sim/scenario/operations.h"
 #include "sim/scenario/plan.h"
+#include "sim/scenario/tier_drill.h"
 #include "sim/scenario/tiered_cluster.h"
 
 namespace moldau::sim {
@@ -185,6 +186,8 @@ class TierWorld {
   bool script() {
     keyed_.create_topic();
     tier_.stray_percent = choose<std::uint64_t>({10, 0, 2});
+    // The episodes before this one end with a sync. Half of the worlds restore at its end.
+    const auto drilled = choose<std::uint64_t>({1, 2, kTierEpisodes, kTierEpisodes});
     using Episode = bool (TierWorld::*)();
     for (std::uint64_t i = 0; i < kTierEpisodes; ++i) {
       if (keyed_.finished()) keyed_.write(20 + rng_.below(60));
@@ -194,8 +197,10 @@ class TierWorld {
            &TierWorld::damaged_reads, &TierWorld::emptied_disk, &TierWorld::moved_replicas},
           kTierEpisodes, i);
       if (!(this->*episode)()) return false;
+      if (i == drilled) drill_.copy_store();
+      if (i < drilled && !drill_.sync()) return false;
       tier_.rule = nullptr;
-      if (!world_.heal() || !world_.run_up_to(2s)) return false;
+      if (!world_.heal() || !world_.run_up_to(2s) || !drill_.restore(rng_)) return false;
     }
     tier_.clocks_jump = rng_.chance(1, 4);
     if (tier_.clocks_jump && !cluster_script(world_)) return false;
@@ -279,6 +284,7 @@ class TierWorld {
   base::Rng rng_;
   ClusterWorld world_;
   TieredCluster tier_;
+  TierDrill drill_{world_, tier_};
   KeyedLoad keyed_{world_.servers(), keyed_options(), rng_.fork(), trial().problems()};
   std::optional<std::size_t> victim_;
 };

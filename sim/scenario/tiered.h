@@ -9,7 +9,7 @@
 
 namespace moldau::sim {
 
-inline constexpr std::array<std::string_view, 15> kTierMarks = {
+inline constexpr std::array<std::string_view, 18> kTierMarks = {
     "leader moved",
     "disk emptied",
     "partition reassigned",
@@ -23,6 +23,9 @@ inline constexpr std::array<std::string_view, 15> kTierMarks = {
     "manifest with pages",
     "bucket applies a write late",
     "bucket garbled a range",
+    "sync under load succeeds",
+    "sync under load fails",
+    "restored under load",
     "restored by copies",
     "restored by a take-over",
 };
