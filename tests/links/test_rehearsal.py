@@ -14,6 +14,8 @@ def test_a_rehearsal_has_the_transactions_and_the_offsets_of_one_cut(folder):
         us.refuses("topic slow is stopped", "link", "rehearse", "eu")
         expect("__rehearsal" not in us.run("topic", "list", "--internal").stdout, "a fork was made")
 
+        # Only the cut has the group's offsets, as before the link has first copied them.
+        us.run("group", "delete", "billing", status=None)
         us.run("link", "rehearse", "eu", "--topic", "orders", "--topic", "invoices")
         expect(us.values("__rehearsal.orders") == ["first", "second"], "a plain topic is cut")
         invoices = us.values("__rehearsal.invoices", *COMMITTED)

@@ -19,6 +19,7 @@
 #include "cmd/moldau/link/link.h"
 #include "config/layers.h"
 #include "metadata/derived_topic.h"
+#include "wire/link_remarks.h"
 
 namespace moldau::cmd {
 namespace {
@@ -59,6 +60,12 @@ rt::Task<client::ClientResult<std::vector<base::TopicName>>> mirrors_to_rehearse
   for (const auto& topic : link.topics) {
     if (!options->topics.empty() && std::ranges::count(options->topics, topic.name.value()) == 0)
       continue;
+    if (std::ranges::count(topic.cut_doubts, wire::link_remark::kNoCutYet) > 0) {
+      co_return client::fail(wire::ErrorCode::kInvalidRequest,
+                             "topic " + topic.name.value() +
+                                 " has no cut yet, so its fork could have a part of a transaction. "
+                                 "Nothing was created. Try again when the link has caught up.");
+    }
     if (topic.state == wire::link_word::kMirroring) {
       mirrors.push_back(topic.name);
     } else if (topic.state != wire::link_word::kMerging &&
@@ -78,10 +85,15 @@ rt::Task<client::ClientResult<std::vector<base::TopicName>>> mirrors_to_rehearse
       "a rehearsal needs topics that are mirroring; see: moldau link describe " + options->name);
 }
 
-using GroupOffsets = std::map<base::GroupId, std::vector<client::CommittedOffset>>;
+struct RehearsedGroup {
+  client::OffsetKind kind = client::OffsetKind::kCommitted;
+  std::vector<client::CommittedOffset> offsets;
+};
+using GroupOffsets = std::map<base::GroupId, RehearsedGroup>;
 
 // Takes one cut for all forks, and gives the groups the offsets that transactions had committed
-// there. They may be newer than those in `committed`, and a job would write their output again.
+// there. The link may not have copied them yet, or even their group, and a job would write their
+// output again.
 rt::Task<client::ClientResult<std::optional<wire::Cut>>> cut_of_mirrors(
     client::Cluster* cluster, std::vector<base::TopicName> mirrors, GroupOffsets* committed) {
   std::map<base::TopicId, base::TopicName> names;
@@ -93,7 +105,7 @@ rt::Task<client::ClientResult<std::optional<wire::Cut>>> cut_of_mirrors(
   auto cut = CO_TRY(co_await client::take_cut(cluster, std::move(ids), ".*"));
   if (!cut) co_return std::nullopt;
   for (const wire::Cut::Group& group : cut->groups) {
-    auto& offsets = (*committed)[group.group_id];
+    auto& offsets = (*committed)[group.group_id].offsets;
     for (const wire::Cut::Committed& one : group.offsets) {
       const auto name = names.find(one.topic_id);
       if (!one.transactional || name == names.end()) continue;
@@ -110,17 +122,17 @@ rt::Task<client::ClientResult<RehearsalWork>> begin_rehearsal(client::Cluster* c
   const auto mirrors = CO_TRY(co_await mirrors_to_rehearse(cluster, options));
   // The offsets come first, so that no group is ahead of its output in the forks.
   client::GroupAdmin admin(*cluster);
-  const auto groups = CO_TRY(co_await admin.list());
   GroupOffsets committed;
-  for (const client::ListedGroup& group : groups) {
-    auto offsets = co_await admin.committed(group.id, client::offset_kind_of(group.type));
+  for (const client::ListedGroup& group : CO_TRY(co_await admin.list())) {
+    const client::OffsetKind kind = client::offset_kind_of(group.type);
+    auto offsets = co_await admin.committed(group.id, kind);
     // This user could not use the rehearsal's group either, since it has the same ACLs.
     if (!offsets && offsets.error().code == wire::ErrorCode::kGroupAuthorizationFailed) {
       print_error("warning: group " + group.id.value() +
                   " is left out, because ACLs do not let you describe it");
       continue;
     }
-    committed[group.id] = CO_TRY(std::move(offsets));
+    committed[group.id] = {kind, CO_TRY(std::move(offsets))};
   }
   CO_TRY(co_await check_coordinators(cluster, Coordinated::kGroups));
   const auto cut = CO_TRY(co_await cut_of_mirrors(cluster, mirrors, &committed));
@@ -137,9 +149,9 @@ rt::Task<client::ClientResult<RehearsalWork>> begin_rehearsal(client::Cluster* c
     forks[name] = std::move(fork->partitions);
   }
   if (lacks_cut) print_error(std::string(client::kForkLacksCut));
-  for (const client::ListedGroup& group : groups) {
+  for (const auto& [id, group] : committed) {
     std::vector<client::CommittedOffset> offsets;
-    for (const client::CommittedOffset& one : committed[group.id]) {
+    for (const client::CommittedOffset& one : group.offsets) {
       const auto& [topic, partition] = one.partition;
       const auto index = static_cast<std::size_t>(partition.value());
       if (index >= forks[topic].size()) continue;
@@ -147,9 +159,8 @@ rt::Task<client::ClientResult<RehearsalWork>> begin_rehearsal(client::Cluster* c
                          .offset = std::min(one.offset, forks[topic][index].end)});
     }
     if (offsets.empty()) continue;
-    const auto given = co_await admin.commit(rehearsed(group.id), std::move(offsets),
-                                             client::offset_kind_of(group.type));
-    work.note(work.groups, rehearsed(group.id).value(), given);
+    const auto given = co_await admin.commit(rehearsed(id), std::move(offsets), group.kind);
+    work.note(work.groups, rehearsed(id).value(), given);
   }
   co_return work;
 }
