@@ -54,6 +54,11 @@ void OperatorModel::wrote(const RegionsView& view, const TopicAt& place,
 void OperatorModel::trimmed(const RegionsView& view, const TopicAt& place, std::size_t partition,
                             std::int64_t upto) {
   Life& known = life_of(view, place);
+  // This includes a record that compaction has removed for the sake of a later one.
+  std::erase_if(known.held, [&](const auto& one) {
+    return one.second.partition == partition && one.second.offset < upto &&
+           holds(view.topics.at(place), place.topic, one.second);
+  });
   for (const SeenRecord& one : view.topics.at(place).records) {
     if (one.partition != partition || one.offset >= upto) continue;
     known.held.erase(one.value);

@@ -119,6 +119,22 @@ TEST_F(OperatorModelTest, ATrimOfAMirrorTakesWhatItHadCompactedToo) {
   EXPECT_EQ(model.lack(view.topics[eu], mirror, "bets", {}, false), "");
 }
 
+// Seed 30191.
+TEST_F(OperatorModelTest, ATrimExcusesAnEarlierAbsenceOnlyAfterCompaction) {
+  link(kEuIntoUk, "stopped").problem = "A gap.";
+  write(eu, "c");
+  write(eu, "d");
+  std::vector<SeenRecord>& records = view.topics[eu].records;
+  records.erase(records.end() - 2);
+  const RegionsView before = view;
+  records.clear();
+  model.trimmed(before, eu, 0, 4);
+  EXPECT_EQ(broken(), "vanished");
+  model.compacted("bets");
+  model.trimmed(before, eu, 0, 4);
+  EXPECT_EQ(broken(), "");
+}
+
 TEST_F(OperatorModelTest, ARecordLeavesATopicOnlyForASideTopic) {
   write(eu, "c");
   drop_last(eu);
