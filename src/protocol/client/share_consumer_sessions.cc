@@ -70,10 +70,11 @@ bool ShareConsumer::any_busy() const {
 base::Instant ShareConsumer::start_fetches(std::optional<std::int32_t> exactly_max) {
   base::Instant again = base::kNever;
   std::map<base::BrokerId, Partitions> wanted = assignment_by_leader();
+  // A fetch carries the acknowledgements, so that one state write serves both, unless they would
+  // wait for its leader's turn.
+  const bool in_turn = exactly_max && wanted.size() > 1;
   for (auto& [leader, session] : sessions_) {
-    if (session.busy || session.pending.empty() || (wanted.contains(leader) && !exactly_max)) {
-      continue;
-    }
+    if (session.busy || session.pending.empty() || (wanted.contains(leader) && !in_turn)) continue;
     session.busy = true;
     scope_.spawn(commit_to(&session, false));
   }
