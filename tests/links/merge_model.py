@@ -32,17 +32,32 @@ class TopicModel:
         # By region: the number of each record that its log has ever shown, by partition and offset.
         self.logs = collections.defaultdict(dict)
         self.trimmed = collections.Counter()  # the log start offset, by region and partition
-        # The numbers of records that some region has deleted, and of those that a rebuilt one
-        # could get from no other.
+        # By region: the numbers in the last look, and when a look has first shown each.
+        self.kept, self.shown_at = {}, collections.defaultdict(dict)
+        # The numbers of records that some region has trimmed, and of those that a region may lack
+        # if no other can bring them.
         self.deleted, self.gone = set(), collections.defaultdict(set)
-        self.rebuilt_after = collections.Counter()  # the last number before that, by region
+        self.rebuilt_after = collections.defaultdict(list)  # the last numbers before, by region
 
     def look(self, region):
         # A read fails if retention overtakes it.
         (records,) = region.wait(f"a read of {self.name}", lambda: [region.records(self.name)])
         for each in records:
             self.logs[region.name][each["partition"], each["offset"]] = number_of(each)
+            self.shown_at[region.name].setdefault(number_of(each), time.time())
+        self.kept[region.name] = set(map(number_of, records))
         return records
+
+    def has_expired(self, write, at):
+        return self.retention and write.began + self.retention < at
+
+    def rebuilds_since(self, write):
+        """Each topic that replaces a lost one is a new origin."""
+        return sum(write.number <= last for last in self.rebuilt_after[write.region])
+
+    def is_trimmed_in(self, region, number):
+        return any(each == number and offset < self.trimmed[region, partition]
+                   for (partition, offset), each in self.logs[region].items())
 
     def log_of(self, region):
         return [self.writes[number] for _, number in sorted(self.logs[region].items())]
@@ -59,29 +74,36 @@ class TopicModel:
             region, {"partition": partition, "first_offset": 0, "last_offset": start - 1})
 
     def rebuild(self, region):
-        """Its topic is empty, and owes the records that no region has trimmed."""
+        """Its topic is empty, and no link will list what was trimmed before."""
         self.logs[region].clear()
+        self.shown_at[region].clear()
         self.gone[region] |= self.deleted
-        self.rebuilt_after[region] = max(self.writes, default=0)
+        self.rebuilt_after[region].append(max(self.writes, default=0))
         for partition in range(PARTITIONS):
             self.trimmed[region, partition] = 0
 
-    def check_union(self, region, skipped):
-        """Call it after a look at a region that has caught up. `skipped`: numbers of records."""
+    def check_union(self, region, sources, skipped):
+        """Call it after a look at the sources, and at a region that has caught up with them.
+        `skipped`: numbers of records."""
         last, seen = collections.Counter(), set()
         for write in self.log_of(region):
-            place = write.region, write.partition
+            place = write.region, self.rebuilds_since(write), write.partition
             expect(write.number not in seen, f"{self.name} in {region} repeats {write}")
-            # Only a record that one way has lacked may come late, by another.
-            expect(last[place] < write.number or write.number in self.deleted or self.retention,
+            # Only a record that some region has deleted may come late, by another way.
+            expect(last[place] < write.number or write.number in self.deleted
+                   or self.has_expired(write, self.shown_at[region][write.number]),
                    f"{self.name} in {region} moves {write}")
             last[place] = max(last[place], write.number)
             seen.add(write.number)
-        excused = skipped | seen | self.gone[region]
         for write in self.writes.values():
-            has_expired = self.retention and write.began + self.retention < time.time()
-            expect(has_expired or write.number in excused,
-                   f"{self.name} in {region} lacks {write}, and its link does not say so")
+            if write.number in seen or self.has_expired(write, time.time()):
+                continue
+            said = f"{self.name} in {region} lacks {write}"
+            expect(write.number in skipped, f"{said}, and its link does not say so")
+            # A log that has deleted records takes a late one for one of those.
+            expect(self.retention or self.trimmed[region, write.partition]
+                   or not any(write.number in self.kept[each] for each in sources),
+                   f"{said}, which one of {sources} has")
 
     def table(self):
         """All regions have one clock, and the writes come one after another."""

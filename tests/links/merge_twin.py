@@ -6,6 +6,7 @@ import contextlib
 import itertools
 import json
 import random
+import re
 import time
 
 from tests.lib.harness import expect
@@ -29,6 +30,16 @@ STEPS = {"write": 20, "pause": 6, "isolate": 6, "resume": 8, "stop": 4, "start":
 
 def create_in(region, topic):
     region.create_topic(topic, PARTITIONS, *(f"--config={each}" for each in TOPICS[topic]))
+
+
+def as_first_found(stop, here, there, topic):
+    """A gap grows while its stop waits. Without a line in the log only its start is known."""
+    pattern = (f"link {there.name} has stopped copying {topic}-{stop['partition']}: "
+               rf".* from offset {stop['first_offset']} to (\d+)")
+    lasts = [int(last) for node in here
+             for last in re.findall(pattern, node.log.read_text(errors="replace"))]
+    last = min(lasts, default=stop["first_offset"])
+    return stop | {"last_offset": min(last, stop["last_offset"])}
 
 
 class Twin:
@@ -198,8 +209,9 @@ class Twin:
             node.erase()
         lacks.wait("they are passed on", lambda: self.has_caught_up(lacks, has))
         for topic in UNIONS:
-            self.models[topic].look(lacks)
-            self.models[topic].check_union(lacks.name, self.skipped_by(lacks, topic))
+            for region in (has, lacks):
+                self.models[topic].look(region)
+            self.models[topic].check_union(lacks.name, [has.name], self.skipped_by(lacks, topic))
         for model in self.models.values():
             model.rebuild(lost.name)
         # Its conflicts are lost with it, and it would find the others' again.
@@ -236,13 +248,12 @@ class Twin:
                 self.say(" ", here.name, "from", there.name, topic, stop)
                 if topic in UNIONS:
                     model.look(there)
-                own = [each for each in model.numbers_in(there.name, stop)
+                found = as_first_found(stop, here, there, topic)
+                own = [each for each in model.numbers_in(there.name, found)
                        if model.writes[each].region == there.name]
                 is_trim = model.trimmed[there.name, stop["partition"]] > stop["first_offset"]
-                # A link cannot see that a deleted range had only the source's copies.
-                # Nor can a new link tell a trim from an expiry before its first fetch.
-                is_early = model.retention and max(own, default=0) <= model.rebuilt_after[here.name]
-                expect(stop["kind"] == "gap" and (is_trim or is_early or not own),
+                # Copies can arrive old at the source, and expire there during a short outage.
+                expect(stop["kind"] == "gap" and (is_trim or (model.retention and not own)),
                        f"{topic} in {here.name} has stopped without need: {stop} of {there.name}")
                 cause = "trimmed" if is_trim else "expired"
                 self.counts[f"stops at {cause} {'records' if own else 'copies'}"] += 1
@@ -275,7 +286,8 @@ class Twin:
                 model.look(region)
             for region in self.regions:
                 if topic in UNIONS:
-                    model.check_union(region.name, self.skipped_by(region, topic))
+                    sources = [each.name for each in self.other_than(region)]
+                    model.check_union(region.name, sources, self.skipped_by(region, topic))
                 else:
                     expect(region.table(topic) == model.table(),
                            f"{topic} in {region.name}: {region.table(topic)} for {model.table()}")
@@ -314,7 +326,9 @@ class Twin:
                 continue
             expect(topic in UNIONS, said)
             model = self.models[topic]
-            expect(each["missing"] or model.deleted or model.retention, said)
+            # Else the difference is a record that was deleted here, or is taken for such a one.
+            has_trimmed = any(model.trimmed[here.name, one] for one in range(PARTITIONS))
+            expect(each["missing"] or has_trimmed or (model.retention and model.deleted), said)
             for missing in each["missing"]:
                 lacks, has = (here, there) if missing["missing_at"] == "here" else (there, here)
                 model.look(has)
@@ -323,10 +337,10 @@ class Twin:
                     continue
                 (origin,) = [one for one in self.regions if one.name == model.writes[number].region]
                 # Links name only the origins that they merge from now.
-                expect(missing["origin"] == origin.id or self.counts["regions rebuilt"], said)
-                if results:
-                    is_trimmed = number in model.deleted & set(model.logs[lacks.name].values())
-                    expect(is_trimmed or number in self.skipped_by(lacks, topic), said)
+                is_former = model.rebuilds_since(model.writes[number]) and not missing["origin"]
+                expect(missing["origin"] == origin.id or is_former, said)
+                expect(not results or model.is_trimmed_in(lacks.name, number)
+                       or number in self.skipped_by(lacks, topic), said)
 
 
 def search(folder, seed, steps=30):

@@ -300,6 +300,30 @@ def test_a_merge_passes_what_has_expired_in_an_outage_and_no_more(folder):
 
 
 @guards("link-source")
+def test_a_merge_passes_what_expires_while_its_source_is_being_filled(folder):
+    with (Region(folder, "eu", settings=SELDOM) as eu, Region(folder, "us", settings=OFTEN) as us,
+          Region(folder, "asia", settings=SELDOM) as asia):
+        for region in (eu, us, asia):
+            region.create_topic("orders", 1, *["-c", "retention.ms=-1"] * (region is us))
+        us.link_from(asia, "orders", mode="merge")
+        eu.link_from(us, "orders", mode="merge")
+        write_late_event(asia)
+        eu.wait("the first old record", lambda: eu.values("orders"))
+        eu.wait_for_no_lag("us", "orders")
+        eu.run("link", "pause", "us")
+        write_late_event(asia)
+        us.wait("the second one", lambda: len(us.values("orders")) == 2)
+        us.run("config", "set", "topic", "orders", f"retention.ms={MONTH_MS // 2}")
+        us.wait("they expire", lambda: earliest(us, "orders") == 2)
+        us.write("orders", ["new"])
+        eu.run("link", "resume", "us")
+        eu.wait("the link has judged the gap", lambda: "new" in eu.values("orders")
+                or eu.link("us")["topics"][0]["stops"])
+        expect("new" in eu.values("orders"), eu.link("us"))
+        expect(expect_no_gap(eu, "us", "orders", "merging") == [(0, "gap", 1, 1)], eu.link("us"))
+
+
+@guards("link-source")
 def test_a_merge_passes_what_the_size_limit_has_removed_among_the_records_of_others(folder):
     with (Region(folder, "eu", settings=OFTEN) as eu, Region(folder, "us") as us,
           Region(folder, "asia", settings=SELDOM) as asia):
