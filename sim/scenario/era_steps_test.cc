@@ -72,5 +72,20 @@ TEST_F(IdleEra, KeepsItsStoreWhenASnapshotStartsElsewhere) {
   EXPECT_TRUE(person.make_safe(site));
 }
 
+// Guards: one-owner
+// Regression: the copy's wait for its original ran out during the outage (seed 30142 of `eras`).
+TEST_F(IdleEra, KeepsItsStoreWhenThatFailsWhileASnapshotWaits) {
+  EraSite& copy = world.add_twin(1);
+  copy.restore(site.back_up());
+  site.crash(CrashKind::kProcess);
+  ASSERT_TRUE(world.start(copy) && world.run_for(2s));
+  world.store_is_away = true;
+  ASSERT_TRUE(world.start(site) && world.run_for(30s));
+  world.store_is_away = false;
+  ASSERT_TRUE(world.run_for(30s));
+  EXPECT_TRUE(metadata::era_of(*copy.image()).value_or(config::Era()).is_copy);
+  EXPECT_TRUE(person.make_safe(site));
+}
+
 }  // namespace
 }  // namespace moldau::sim

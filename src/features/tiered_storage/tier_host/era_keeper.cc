@@ -21,6 +21,8 @@ constexpr base::Duration kEraCallTimeout = std::chrono::seconds(10);
 constexpr int kLooksForAnswer = 3;
 // One look and a step. A log that must mend the store at its start waits not much longer.
 constexpr base::Duration kWaitAfterCrashMax = kEraLookTime + std::chrono::seconds(2);
+// Checks that are further apart have met a store that stalled.
+constexpr base::Duration kWaitPerCheckMax = std::chrono::seconds(3);
 // A store that has gone back lacks steps once.
 constexpr int kLagsOfOtherStore = 3;
 constexpr base::Duration kLagsApartMax = 6 * kEraLookTime;
@@ -113,12 +115,19 @@ rt::Task<> EraKeeper::open_doubt(rt::StopToken token) const {
 }
 
 rt::Task<> EraKeeper::report_move(rt::StopToken token) {
+  read_before_ = std::exchange(read_at_, std::nullopt);
   if (!std::exchange(loaded_, true)) {
     step_at_start_ = step_in(*broker_->image());
     co_await location_.load();
   }
   if (location_.move() != Move::kNone && location_.move() != Move::kNewDisk)
     co_await open_doubt(token);
+}
+
+void EraKeeper::count_wait() {
+  const base::Instant now = broker_->loop0().now();
+  waited_ += std::min(now - std::exchange(read_before_, now).value_or(now), kWaitPerCheckMax);
+  read_at_ = now;
 }
 
 // Only the last step can be missing in the store that all brokers use.
@@ -153,8 +162,7 @@ rt::Task<tiering::StoreOwnership> EraKeeper::judge_move(rt::StopToken token) {
   // At another place the settings may differ from the original's.
   const bool same_looks = !has_peers && move == Move::kOtherFiles;
   const base::Duration look = same_looks ? std::min(look_interval_, kEraLookTime) : kEraLookTime;
-  if ((has_peers || asks) && started_ &&
-      broker_->loop0().now() < *started_ + kLooksForAnswer * look) {
+  if ((has_peers || asks) && waited_ < kLooksForAnswer * look) {
     // The next look tries again.
     if (asks && !doubt_is(metadata::kNoDoubt)) {
       std::ignore = co_await eras.ask_for_step(sides_, broker_->cluster_id());
@@ -183,11 +191,12 @@ rt::Task<tiering::StoreOwnership> EraKeeper::judge_move(rt::StopToken token) {
 
 rt::Task<bool> EraKeeper::compare(rt::StopToken token) {
   ASSERT(loaded_);
-  started_ = started_.value_or(broker_->loop0().now());
+  started_ = true;
   const EraChain eras = chain(token);
   const config::Era before = metadata::era_of(*broker_->image()).value_or(config::Era());
   auto sides = co_await eras.read();
   sides_ = sides.value_or(EraChain::Sides{.own = metadata::era_of(*broker_->image())});
+  if (sides) count_wait();
   measure_lag(before);
   tiering::StoreOwnership next;
   if (sides_.own && sides_.own->is_copy) {
@@ -201,9 +210,8 @@ rt::Task<bool> EraKeeper::compare(rt::StopToken token) {
     next = co_await judge_move(token);
   } else if (sides_.stored && sides_.stored->era == sides_.own &&
              step_in(*broker_->image()) == step_at_start_ && has_crashed(*broker_) &&
-             broker_->loop0().now() - *started_ <
-                 std::min(kLooksForAnswer * std::min(look_interval_, kEraLookTime),
-                          kWaitAfterCrashMax)) {
+             waited_ < std::min(kLooksForAnswer * std::min(look_interval_, kEraLookTime),
+                                kWaitAfterCrashMax)) {
     // The next look tries again.
     std::ignore = co_await eras.ask_for_step(sides_, broker_->cluster_id());
     next.barred =

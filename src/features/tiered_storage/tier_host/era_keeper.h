@@ -61,6 +61,7 @@ class EraKeeper {
 
  private:
   [[nodiscard]] EraChain chain(rt::StopToken token) const;
+  void count_wait();
   void measure_lag(const config::Era& before);
   rt::Task<> open_doubt(rt::StopToken token) const;
   // Decides whether this broker may change the store when its disk, path or address has changed,
@@ -71,8 +72,13 @@ class EraKeeper {
   base::Duration look_interval_;
   BrokerLocation location_;
   bool loaded_ = false;
-  // The time of the first compare().
-  std::optional<base::Instant> started_;
+  bool started_ = false;  // compare() was called
+  // How long the store has responded since this broker's start. Only in that time can another
+  // cluster that owns it have shown itself.
+  base::Duration waited_{0};
+  // When this check of the store, and the one before, have read the owner record, if they have.
+  std::optional<base::Instant> read_at_;
+  std::optional<base::Instant> read_before_;
   std::int64_t step_at_start_ = 0;
   std::int64_t last_step_ = 0;
   base::Instant step_due_;
