@@ -2,6 +2,7 @@
 
 import json
 
+from tests.cluster.test_incomplete_lists import OPEN_ACLS
 from tests.lib import balancers
 from tests.lib.harness import expect, guards
 from tests.lib.regions import Region
@@ -122,6 +123,26 @@ def test_a_link_that_resumes_copies_no_record_before_it_has_the_rule(folder):
         uk.wait("the record", lambda: uk.values("patients") == ["before", "secret"])
         us.wait("uk refuses", lambda: "moldau.residency" in json.dumps(us.link("uk")))
         expect(us.values("patients") == ["before"], "a record has gone abroad")
+
+
+@guards("residency")
+def test_a_link_that_may_not_read_settings_stops_copying_at_a_new_rule(folder):
+    def is_held_back():
+        had = uk.values("patients")
+        eu.write("patients", ["secret"])
+        look = json.loads(uk.run("link", "switchover", "eu", "--dry-run", "--json",
+                                 status=1).stdout)
+        return "moldau.residency" in str(look["waits"]) and uk.values("patients") == had
+
+    with Region(folder, "eu", settings=OPEN_ACLS) as eu, Region(folder, "uk") as uk:
+        eu.create_topic("patients", 1)
+        uk.link_from(eu, "patients")
+        uk.wait_for_no_lag("eu", "patients")
+        eu.run("acl", "allow", "ANONYMOUS", "all", "topic:patients")
+        eu.run("acl", "deny", "ANONYMOUS", "describe-configs", "topic:patients")
+        uk.wait_for_state("eu", "patients", "refused", "DescribeConfigs")
+        eu.run("config", "set", "topic", "patients", "moldau.residency=eu,uk")
+        uk.wait("the mirror waits for the rule", is_held_back)
 
 
 @guards("residency")

@@ -211,8 +211,9 @@ struct RollbackCheck {
   links::SourcePast verdict = links::SourcePast::kKept;
   // The source's current metadata position, with the partition's current leader epoch.
   links::EpochWitness now;
-  // The source topic's residency rule at that time.
+  // The source topic's residency rule at that time, and how far the partition was copied.
   config::Residency rule;
+  base::Offset copied_upto{0};
 };
 
 // Whether a merged log has what its source has passed on below the link's position.

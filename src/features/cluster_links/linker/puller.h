@@ -48,6 +48,8 @@ class Puller {
     std::weak_ptr<client::Channel> channel;
     // When to next process the partitions that incremental responses omit as unchanged.
     base::Instant next_look;
+    // When to ask again for the residency rules of the partitions that have got records.
+    base::Instant next_rule_look;
     // When the first NOT_LEADER_OR_FOLLOWER error arrived on `channel`; kNever if none has.
     base::Instant disowned_since = base::kNever;
   };
@@ -73,8 +75,9 @@ class Puller {
 
   // puller_proof.cc
   // Runs before each fetch, and asks the source whether its metadata was rolled back. It sends
-  // nothing once all partitions have a RollbackCheck. Returns an error message or an empty string.
-  rt::Task<std::string> check_rollbacks(client::Channel* channel,
+  // nothing while all partitions have a current RollbackCheck. Returns an error message or an empty
+  // string.
+  rt::Task<std::string> check_rollbacks(client::Channel* channel, Session* session,
                                         const std::vector<PullRef>* pulls);
   // Checks that `batches` begins with the last copied batch. On success it returns true and leaves
   // only new batches in `batches`. Returns false if the partition must not continue yet.

@@ -104,7 +104,8 @@ rt::Task<> Puller::fetch(base::BrokerId leader, std::vector<PullRef> pulls) {
     pull->channel = *channel;
     pull->begin_proof();
   }
-  std::string untold = co_await check_rollbacks(channel->get(), &pulls);
+  Session& session = sessions_[leader];
+  std::string untold = co_await check_rollbacks(channel->get(), &session, &pulls);
   if (untold.empty()) untold = co_await ask_for_origins(channel->get(), &pulls);
   if (!untold.empty()) co_return retry_all(untold);
   const bool has_ids = std::ranges::none_of(
@@ -114,7 +115,6 @@ rt::Task<> Puller::fetch(base::BrokerId leader, std::vector<PullRef> pulls) {
       (*channel)
           ->common_version(wire::ApiKey::kFetch, wire::FetchRequest::kMinVersion, newest)
           .value_or(newest);
-  Session& session = sessions_[leader];
   // Another process may respond on a new connection, and its silence says nothing.
   if (std::exchange(session.channel, *channel).lock() != *channel) {
     session.state.lose();

@@ -28,6 +28,8 @@ constexpr std::size_t kSearchReadBytes = std::size_t{256} << 10;
 // Each is a round trip to the source.
 constexpr int kSearchReadsInVainMax = 4;
 constexpr base::Duration kCommitLook = std::chrono::milliseconds(20);
+// The link's manager brings a new residency rule sooner, unless the source refuses it the settings.
+constexpr base::Duration kRuleLook = std::chrono::seconds(10);
 
 // Null unless the client knows that very topic, and a leader of the partition.
 const client::PartitionInfo* leader_of(client::Cluster& cluster, const PullTarget& target) {
@@ -272,9 +274,11 @@ RulesByTopic rules_in(const wire::VisitSourceResponse& told) {
 
 // Only metadata that has gone back behind an election repeats its epoch. So one witness for each
 // copied epoch is enough: a restore to a later time ends that epoch early, which the proof sees.
-rt::Task<std::string> Puller::check_rollbacks(client::Channel* channel,
+rt::Task<std::string> Puller::check_rollbacks(client::Channel* channel, Session* session,
                                               const std::vector<PullRef>* pulls) {
   if (context_.is_local()) co_return "";
+  const bool renews = loop_->now() >= session->next_rule_look;
+  if (renews) session->next_rule_look = loop_->now() + kRuleLook;
   std::vector<PullRef> asking;
   for (const PullRef& pull : *pulls) {
     const std::optional<RollbackCheck>& past = pull->past;
@@ -282,7 +286,7 @@ rt::Task<std::string> Puller::check_rollbacks(client::Channel* channel,
     const bool early = past &&
                        (!past->now.mark.empty() || past->verdict == links::SourcePast::kUnsure) &&
                        past->now.epoch < std::min(pull->last.epoch, pull->leader_epoch);
-    if (!past || early) asking.push_back(pull);
+    if (!past || early || (renews && past->copied_upto != pull->last.end)) asking.push_back(pull);
   }
   for (std::size_t first = 0; first < asking.size(); first += kRollbackChecksMax) {
     std::vector<RollbackCheck> pasts(std::min(kRollbackChecksMax, asking.size() - first));
@@ -291,6 +295,7 @@ rt::Task<std::string> Puller::check_rollbacks(client::Channel* channel,
     for (std::size_t i = 0; i < pasts.size(); ++i) {
       const Pull& pull = *asking[first + i];
       pasts[i].asked = pull.intended().witness;
+      pasts[i].copied_upto = pull.last.end;
       request.pasts.push_back({.topic_id = pull.target.source_id,
                                .partition = pull.target.id.partition.value(),
                                .mark = pasts[i].asked.mark});
