@@ -13,9 +13,10 @@
 namespace moldau::tier {
 namespace {
 
-template <class A, class B>
-bool is_same_txn(const A& a, const B& b) {
-  return a.producer_id == b.producer_id && a.first_offset == b.first_offset;
+// A manifest that starts inside a transaction knows a later first offset than the log does.
+bool is_same_txn(const logstate::AbortedTxn& aborted, const OpenTxn& open) {
+  return aborted.producer_id == open.producer_id && aborted.first_offset <= open.first_offset &&
+         open.first_offset <= aborted.last_offset;
 }
 
 }  // namespace

@@ -56,5 +56,21 @@ TEST_F(SegmentAfterOpenTransaction, ForgetsItWithTheFirstBatchOfAFork) {
   EXPECT_TRUE(manifest_.open.empty());
 }
 
+// Regression: a restore served the aborted record (seed 40103 of the scenario `eras`).
+TEST(SegmentAfterATrim, NotesTheAbortOfATransactionThatBeganBelowIt) {
+  const base::ProducerId producer(7);
+  Manifest manifest{.start = base::Offset(19), .end = base::Offset(20)};
+  manifest.open.emplace_back(producer, base::Offset(19));
+  logstate::ProducerState producers;
+  SegmentBuilder builder(manifest, producers, {}, 1'000);
+  record::BuilderOptions options;
+  options.base_offset = manifest.end;
+  ASSERT_TRUE(builder.add(one_record_batch(options)));
+  const logstate::AbortedTxn aborted{
+      .producer_id = producer, .first_offset = base::Offset(13), .last_offset = base::Offset(20)};
+  static_cast<void>(builder.finish({.base = options.base_offset}, {aborted}, base::Timestamp(1)));
+  EXPECT_EQ(manifest.late_aborts.size(), 1U);
+}
+
 }  // namespace
 }  // namespace moldau::tier
