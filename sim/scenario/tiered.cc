@@ -160,7 +160,10 @@ class TierWorld {
     const std::size_t server = some_leader();  // so that its cache is empty
     world_.crash(server, CrashKind::kProcess);
     trial().start();
-    return trial().run_for(2s) && world_.run_up_to(4s);
+    const bool well = trial().run_for(2s) && world_.run_up_to(4s);
+    // After 10 s a reader would get an error.
+    tier_.rule = nullptr;
+    return well;
   }
 
   bool emptied_disk() {

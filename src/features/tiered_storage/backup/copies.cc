@@ -1,5 +1,6 @@
 #include "backup/copies.h"
 
+#include <map>
 #include <set>
 #include <utility>
 
@@ -39,6 +40,8 @@ rt::Task<std::vector<base::TopicIdPartition>> await_goals(Job* job, Goals* goals
   std::vector<base::TopicIdPartition> waiting;
   for (const auto& [id, goal] : *goals) waiting.push_back(id);
   base::Instant deadline = job->loop().now() + job->patience();
+  // A leader that cannot use the store reports an offset and none by turns, which is no progress.
+  std::map<base::TopicIdPartition, base::Offset> furthest;
   do {
     std::set<base::TopicId> topics;
     for (const base::TopicIdPartition& id : waiting) topics.insert(id.topic_id);
@@ -49,8 +52,12 @@ rt::Task<std::vector<base::TopicIdPartition>> await_goals(Job* job, Goals* goals
     const std::size_t done = std::erase_if(waiting, [&](const base::TopicIdPartition& id) {
       if (image->topic(id.topic_id) == nullptr) return goals->erase(id) > 0;
       Goal& goal = goals->at(id);
-      const PartitionReport before = std::exchange(goal.last, std::move(reports[id]));
-      moved = moved || reached(goal.last, reach) > reached(before, reach);
+      base::Offset& before = furthest.try_emplace(id, reached(goal.last, reach)).first->second;
+      goal.last = std::move(reports[id]);
+      if (reached(goal.last, reach) > before) {
+        before = reached(goal.last, reach);
+        moved = true;
+      }
       if (!goal.last.known) return false;
       if (goal.offset == base::kNoOffset) goal.offset = goal.last.end_offset;
       return reached(goal.last, reach) >= goal.offset;
