@@ -5,6 +5,7 @@ import json
 from tests.cluster.test_incomplete_lists import OPEN_ACLS
 from tests.lib import balancers
 from tests.lib.harness import expect, guards
+from tests.lib.messages import ask
 from tests.lib.regions import Region
 
 IN_EU = ("--config", "moldau.residency=eu,uk")
@@ -141,7 +142,9 @@ def test_a_link_that_may_not_read_settings_stops_copying_at_a_new_rule(folder):
         eu.run("acl", "allow", "ANONYMOUS", "all", "topic:patients")
         eu.run("acl", "deny", "ANONYMOUS", "describe-configs", "topic:patients")
         uk.wait_for_state("eu", "patients", "refused", "DescribeConfigs")
-        eu.run("config", "set", "topic", "patients", "moldau.residency=eu,uk")
+        # The command would describe the settings first.
+        ask(eu[1], "IncrementalAlterConfigs", 1, resource_type=2, resource_name="patients",
+            name="moldau.residency", value="eu,uk")
         uk.wait("the mirror waits for the rule", is_held_back)
 
 
