@@ -190,11 +190,13 @@ TEST(CompactionRun, LeavesNoDamageWhenThePolicyChangesDuringTheFirstRun) {
   World world(1, slow);
   world.start();
   LogOptions options = compacted();
+  // A log that is opened as compacted expects gaps anyway.
+  options.cleanup_compact = false;
   Log* log = world.open("t", 0, options);
   put_rounds(world, *log, 100);
   const std::uint64_t before = log->size_bytes();
+  log->set_options(compacted());
   ASSERT_TRUE(world.simulation.run_until([&] { return log->size_bytes() < before; }, 1min));
-  options.cleanup_compact = false;
   log->set_options(options);
   world.simulation.run_for(2s);
   ASSERT_LT(log->cleaned_upto(), Offset(0));
