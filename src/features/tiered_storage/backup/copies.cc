@@ -54,7 +54,8 @@ rt::Task<std::vector<base::TopicIdPartition>> await_goals(Job* job, Goals* goals
       Goal& goal = goals->at(id);
       base::Offset& before = furthest.try_emplace(id, reached(goal.last, reach)).first->second;
       goal.last = std::move(reports[id]);
-      if (reached(goal.last, reach) > before) {
+      // Producers move the stable offset also of a leader that cannot read its manifest.
+      if ((goal.last.known || reach != Reach::kStable) && reached(goal.last, reach) > before) {
         before = reached(goal.last, reach);
         moved = true;
       }
