@@ -200,6 +200,7 @@ INSTANTIATE_TEST_SUITE_P(
                       Plant{PlantedBug::kAbortsNotCopied, "tier", "an aborted read"},
                       Plant{PlantedBug::kChunkNotChecked, "tier"},
                       Plant{PlantedBug::kRestoreDropsLock, "tier", "changed the protection", {}, 3},
+                      Plant{PlantedBug::kSyncIgnoresLag, "tier", "a sync succeeds"},
                       Plant{PlantedBug::kOrphansKept, "tier", "stays orphaned"}));
 
 INSTANTIATE_TEST_SUITE_P(
