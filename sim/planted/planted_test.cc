@@ -162,7 +162,7 @@ INSTANTIATE_TEST_SUITE_P(
 
 INSTANTIATE_TEST_SUITE_P(
     OfAFailover, PlantedBugs,
-    ::testing::Values(Plant{PlantedBug::kMarkersNotHeld, "failover", "torn: ", {}, 99},
+    ::testing::Values(Plant{PlantedBug::kMarkersNotHeld, "failover", "torn: ", {}, 106},
                       Plant{PlantedBug::kOffsetsAheadOfCut, "failover", "once: "},
                       Plant{PlantedBug::kStableBeyondCut, "failover", "unsaid: "},
                       Plant{PlantedBug::kCutNotRenewed, "failover", "cut age: ", {}, 14},
