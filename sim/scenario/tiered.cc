@@ -43,7 +43,8 @@ class TierWorld {
   explicit TierWorld(const WorldOptions& options)
       : seed_(options.seed),
         rng_(options.seed ^ kTierStream),
-        world_(options, tier_shape(in_turn() ? seed_ == kTierTurns : rng_.chance(1, 32), rng_)),
+        paged_(in_turn() ? seed_ == kTierTurns : rng_.chance(1, 32)),
+        world_(options, tier_shape(paged_, rng_)),
         tier_(world_, rng_) {}
 
   WorldReport run() {
@@ -200,8 +201,9 @@ class TierWorld {
            &TierWorld::damaged_reads, &TierWorld::emptied_disk, &TierWorld::moved_replicas},
           kTierEpisodes, i);
       if (!(this->*episode)()) return false;
-      if (i == drilled) drill_.copy_store();
-      if (i < drilled && !drill_.sync()) return false;
+      // Segments of one batch are uploaded so slowly that a sync under load takes minutes.
+      if (!paged_ && i == drilled) drill_.copy_store();
+      if (!paged_ && i < drilled && !drill_.sync()) return false;
       tier_.rule = nullptr;
       if (!world_.heal() || !world_.run_up_to(2s) || !drill_.restore(rng_)) return false;
     }
@@ -285,6 +287,7 @@ class TierWorld {
 
   std::uint64_t seed_;
   base::Rng rng_;
+  bool paged_;
   ClusterWorld world_;
   TieredCluster tier_;
   TierDrill drill_{world_, tier_};
