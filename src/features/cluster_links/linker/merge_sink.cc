@@ -204,8 +204,8 @@ class MergeSink final : public Sink {
                                  pull_->origins == Origins::kAll &&
                                  committed_.last.end >= pull_->read_before.end;
     if (!witnessed) checkpoint = pull_->target.checkpoint;
-    checkpoint.complete_at =
-        links::coarse_time(pull_->complete_at, partition.log()->options().retention_time.count());
+    checkpoint.complete_at = links::coarse_time(checkpoint.complete_at,
+                                                partition.log()->options().retention_time.count());
     told.checkpoint = checkpoint.text();
   }
 
@@ -251,10 +251,14 @@ class MergeSink final : public Sink {
   void note_committed(const storage::Log& log) {
     if (log.high_watermark() < pending_.own_end) return;
     committed_ = pending_;
-    if (pull_->last == committed_.last) return;
-    pending_.last = pull_->last;
-    pending_.own_end = log.end_offset();
-    pending_.own_epoch = log.epoch_for_offset(log.end_offset() - 1).value_or(base::kNoLeaderEpoch);
+    // With an earlier position, this time would make the next leader take an expiry for a trim.
+    pending_.complete_at = pull_->complete_at;
+    if (pull_->last != committed_.last) {
+      pending_.last = pull_->last;
+      pending_.own_end = log.end_offset();
+      pending_.own_epoch =
+          log.epoch_for_offset(log.end_offset() - 1).value_or(base::kNoLeaderEpoch);
+    }
     if (log.high_watermark() >= pending_.own_end) committed_ = pending_;
   }
 
