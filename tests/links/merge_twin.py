@@ -253,7 +253,11 @@ class Twin:
                        if model.writes[each].region == there.name]
                 is_trim = model.trimmed[there.name, stop["partition"]] > stop["first_offset"]
                 # Copies can arrive old at the source, and expire there during a short outage.
-                expect(stop["kind"] == "gap" and (is_trim or (model.retention and not own)),
+                # And a link that restarts before its first checkpoint knows no record's age.
+                began_after = max(model.rebuilt_after[here.name], default=0)
+                is_early = stop["first_offset"] == 0 and max(own, default=0) <= began_after
+                is_excused = is_trim or (model.retention and (not own or is_early))
+                expect(stop["kind"] == "gap" and is_excused,
                        f"{topic} in {here.name} has stopped without need: {stop} of {there.name}")
                 cause = "trimmed" if is_trim else "expired"
                 self.counts[f"stops at {cause} {'records' if own else 'copies'}"] += 1

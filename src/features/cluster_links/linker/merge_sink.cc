@@ -118,6 +118,11 @@ class MergeSink final : public Sink {
       if (links::is_loss(stop->kind) && stop->to.end >= pull_->last.end) pull_->advance(stop->to);
     }
     note_committed(log);
+    // The link has begun at the source's oldest records, and has stored no progress since.
+    if (context_->kind == PullKind::kUnion && pull_->last.end == base::Offset(0) &&
+        note.owed_from > base::Offset(0) && note.skips.empty()) {
+      pull_->delay_ms = INT64_MAX;
+    }
     pull_->read_before = {};
     const bool is_whole = context_->kind != PullKind::kUnion || committed_.has_all_origins ||
                           pull_->last.end == base::Offset(0);
