@@ -72,8 +72,8 @@ TEST_F(IdleEra, KeepsItsStoreWhenASnapshotStartsElsewhere) {
   EXPECT_TRUE(person.make_safe(site));
 }
 
-// Guards: one-owner
 // Regression: the copy's wait for its original ran out during the outage (seed 30142 of `eras`).
+// Guards: one-owner
 TEST_F(IdleEra, KeepsItsStoreWhenThatFailsWhileASnapshotWaits) {
   EraSite& copy = world.add_twin(1);
   copy.restore(site.back_up());
