@@ -64,6 +64,36 @@ def test_a_merge_rolls_there_and_back(folder):
 
 
 @guards("links")
+def test_an_upgrade_brings_a_replaced_region_the_records_of_the_lost_one(folder):
+    with (Region(folder, "eu") as eu, Region(folder, "us") as us,
+          Region(folder, "new", start=False) as new):
+        writes = Writes()
+        start_released(new)
+        for region in (eu, us, new):
+            region.create_topic("chat", 2)
+        merge_all((eu, us), "chat")
+        for region in (eu, us, eu):
+            writes.add(region, table=False)
+            writes.expect_in(eu, us)
+        us[1].kill()
+        eu.run("link", "delete", "us")
+        eu.run("link", "forget", us.id)
+        merge_all((eu, new), "chat")
+        writes.add(eu, new, table=False)
+        wait_until_merged((eu, new), "chat")
+        expect(not any("us" in each for each in new.values("chat")), "the release takes them")
+        # The second reading begins below the source's start, which is no gap.
+        eu.run("topic", "trim", "chat", "-p", 0, "--before", 2, "--execute")
+        for binary in (MOLDAU, RELEASED, MOLDAU):
+            restart_as(new, new[1], binary)
+            new.wait_for_no_lag("eu", "chat")
+            expect(sorted(new.values("chat")) == sorted(writes.values), new.values("chat"))
+            writes.add(eu, table=False)
+        expect(not new.link("eu")["topics"][0]["skipped"], new.link("eu"))
+        expect(new[1].log.read_text().count("again, for the records") == 2, "once a partition")
+
+
+@guards("links")
 def test_a_standby_that_has_replaced_a_region_stays_a_member(folder):
     with (Region(folder, "eu", start=False) as eu, Region(folder, "us", start=False) as us,
           Region(folder, "spare", start=False) as spare):
