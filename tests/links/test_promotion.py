@@ -11,6 +11,7 @@ from tests.lib.harness import MOLDAU, WAIT_SECONDS_MAX, expect, guards, kafka_to
 from tests.lib.messages import error_of
 from tests.lib.ports import free_ports
 from tests.lib.regions import Region
+from tests.links.test_cut import hold_the_cut
 from tests.links.test_failback import member
 
 
@@ -117,6 +118,33 @@ def test_a_switchover_judges_a_group_that_has_changed_only_on_the_mirror(folder)
         us.run("group", "delete", "billing")
         wait_for_offset(us, "billing", "orders", 3)
         expect("Nothing was lost" in us.run("link", "switchover", "eu").stdout, "it names a loss")
+
+
+@guards("links")
+def test_a_switchover_compares_a_group_with_the_source_and_not_with_the_offset_that_waits(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us:
+        def read_at_the_mirror(count):
+            us.run("consume", "orders", "--group", "billing", "--count", count)
+
+        fill(eu, "orders")
+        eu.create_topic("slow", 1)
+        reset(eu, "billing", "orders", 1)
+        us.link_from(eu, "orders|slow")
+        wait_for_offset(us, "billing", "orders", 1)
+        hold_the_cut(eu, us, tied=())
+        reset(eu, "billing", "orders", 4)
+        switch_over = ("link", "switchover", "eu", "--topic", "orders")
+        read_at_the_mirror(2)
+        us.run(*switch_over, "--dry-run")
+
+        # The offset that waits is deleted here, which alone would concern only a failover.
+        for region in eu, us:
+            region.run("topic", "trim", "orders", "--before", 2, "--execute")
+        read_at_the_mirror(2)
+        us.refuses("is at 5, and at 4 at the source", *switch_over)
+        us.run(*switch_over, "--accept-loss")
+        again = us.run(*switch_over, status=None)
+        expect("Nothing has changed" not in again.stderr, again.stderr)
 
 
 @guards("links")

@@ -102,7 +102,9 @@ struct GroupCopier::Pass {
   bool afresh = false;
   bool recheck = false;
   KnownOffsets offsets;
-  std::map<std::pair<base::GroupId, base::TopicPartition>, base::Offset> stand_ins;
+  std::set<std::pair<base::GroupId, base::TopicPartition>> stand_ins;
+  // The source's offsets in whose place an older one, or a stand-in, is copied for now.
+  std::map<std::pair<base::GroupId, base::TopicPartition>, base::Offset> waiting;
   std::map<base::TopicName, TopicStatus> standings;
   std::string problem;
   bool problem_lasts = false;
@@ -205,13 +207,16 @@ void GroupCopier::keep_to_cut(Pass& pass, ReadOffsets& at_source) {
           pass.keep_back(group, id, kept, counts ? covered_.as_of : std::nullopt);
         }
       }
-      pass.changed = pass.changed || kept == nullptr || *kept != told.committed;
+      if (kept == nullptr || *kept != told.committed) {
+        pass.changed = true;
+        pass.waiting[{group, id}] = told.committed.offset;
+      }
       if (kept != nullptr) {
         at_source.offsets[group][id].committed = *kept;
       } else if (const base::Offset start = end_among(topic->second.starts, id.partition);
                  start >= base::Offset(0)) {
         at_source.offsets[group][id].committed.offset = std::min(start, told.committed.offset);
-        pass.stand_ins[{group, id}] = told.committed.offset;
+        pass.stand_ins.emplace(group, id);
       } else {
         pass.hold(id.topic, kLeaderSilent, false);
       }
@@ -257,8 +262,7 @@ void GroupCopier::take_source(Pass& pass, ReadOffsets at_source) const {
       offset.wanted = {.offset = pass.within_mirror(id, told.committed.offset),
                        .metadata = std::move(told.committed.metadata),
                        .transactional = told.committed.transactional};
-      if (const auto waiting = pass.stand_ins.find({group, id}); waiting != pass.stand_ins.end())
-        offset.stands_for = waiting->second;
+      if (pass.stand_ins.contains({group, id})) offset.stands_for = pass.waiting.at({group, id});
       const Known* before = known(group, id);
       if (before == nullptr || before->wanted != offset.wanted ||
           before->stands_for != offset.stands_for) {
@@ -280,18 +284,21 @@ GroupOffsets GroupCopier::judge(Pass& pass, const base::GroupId& group,
     if (offset.settled) continue;
     const links::OffsetHere* at = nullptr;
     if (own != here.offsets.end() && own->second.contains(id)) at = &own->second.at(id);
-    // An earlier manager may have copied a true offset, which a stand-in must not replace. It is
-    // compared all the same, because a switchover copies the source's offset without waiting.
-    const bool keeps = offset.stands_for && at != nullptr;
-    links::GroupOffset wanted = offset.wanted;
-    if (keeps) wanted.offset = *offset.stands_for;
     const Known* before = known(group, id);
-    const links::OffsetVerdict verdict = links::judge_offset(
-        wanted, at, before == nullptr ? std::nullopt : std::optional(before->wanted.offset),
-        pass.topics.at(id.topic).since);
-    offset.settled = keeps || verdict != links::OffsetVerdict::kCommit;
+    const auto verdict_on = [&](const links::GroupOffset& wanted) {
+      return links::judge_offset(
+          wanted, at, before == nullptr ? std::nullopt : std::optional(before->wanted.offset),
+          pass.topics.at(id.topic).since);
+    };
+    // An earlier manager may have copied a true offset, which a stand-in must not replace.
+    offset.settled = (offset.stands_for && at != nullptr) ||
+                     verdict_on(offset.wanted) != links::OffsetVerdict::kCommit;
     if (!offset.settled) news.emplace(id, offset.wanted);
-    if (verdict != links::OffsetVerdict::kReadFurther || at == nullptr) continue;
+    // A switchover copies the source's offset without waiting.
+    links::GroupOffset wanted = offset.wanted;
+    if (const auto waiting = pass.waiting.find({group, id}); waiting != pass.waiting.end())
+      wanted.offset = waiting->second;
+    if (at == nullptr || verdict_on(wanted) != links::OffsetVerdict::kReadFurther) continue;
     offset.left = "It has read further here: partition " + std::to_string(id.partition.value()) +
                   " is at " + std::to_string(at->committed.offset.value()) + ", and at " +
                   std::to_string(wanted.offset.value()) +
@@ -367,7 +374,8 @@ rt::Task<> GroupCopier::name_untold(client::Cluster* own, Pass* pass) const {
 void GroupCopier::finish(Pass& pass) {
   for (const auto& [group, offsets] : pass.offsets) {
     for (const auto& [id, offset] : offsets) {
-      if (!offset.left.empty()) pass.standings[id.topic].left.try_emplace(group, offset.left);
+      // It replaces a remark that concerns only a failover, and so bars no switchover.
+      if (!offset.left.empty()) pass.standings[id.topic].left[group] = offset.left;
     }
   }
   bool complete = true;

@@ -419,7 +419,8 @@ wire::ManageLinkResponse SwitchoverFindings::response() const {
 
 std::string SwitchoverFindings::refusal(bool accepts_loss) const {
   if (obstacles.empty()) {
-    if (accepts_loss) return {};
+    // A repeated command cannot undo what the first has begun, and names the losses at its end.
+    if (accepts_loss || !fences) return {};
     const std::vector<std::string> losses = client::switchover_look(response(), told).losses;
     if (losses.empty()) return {};
     std::string text = "Nothing has changed, because the switchover would not be whole.";
@@ -452,14 +453,13 @@ rt::Task<Planned<SwitchoverFindings>> look_before_switchover(
   auto sight = co_await visit_for_a_look(local_cluster, link, &mirrors, checks);
   if (sight && request->topics.empty())
     findings.deleted = leave_out_deleted(mirrors, sight->source);
-  bool fences = false;
   for (const links::LocalTopic& topic : mirrors) {
     findings.topics.push_back(topic.topic().name);
-    fences = fences || topic.state() == config::LinkState::kMirror;
+    findings.fences = findings.fences || topic.state() == config::LinkState::kMirror;
     // The topics of one command go together, so the new ones join those that drain already.
     if (topic.state() == config::LinkState::kDraining) findings.id = links::switchover_of(topic);
   }
-  if (!sight && (fences || checks)) co_return std::unexpected(std::move(sight.error()));
+  if (!sight && (findings.fences || checks)) co_return std::unexpected(std::move(sight.error()));
   if (!sight) co_return findings;
   const links::Reports reports = co_await check_here(local_cluster, &link, &mirrors);
   findings.waits = std::move(sight->waits);

@@ -19,6 +19,8 @@ struct SwitchoverFindings {
   // True if the source cluster was checked. The command goes on without that check only if no topic
   // at the source still has to be fenced, that is, made to reject writes.
   bool looked = false;
+  // True if the switchover of some topic has yet to begin.
+  bool fences = false;
   // The mirror topics that the command covers.
   std::vector<base::TopicName> topics;
   // The reasons why topics cannot be switched over. Any entry makes the switchover fail.
