@@ -40,13 +40,16 @@ Continuity compare_with_mark(const BatchFingerprint& last, const record::BatchHe
     const bool same_maker = last.maker == kAnyClient ? by_client : last.maker == there.maker;
     if (last.end != there.end || last.span != there.span || !same_maker) return Continuity::kLost;
   }
+  // After a loss the source imports a batch again, perhaps at the same offset and behind other
+  // records. Only its leader epoch tells, and a merge keeps no checksum of it.
+  const bool may_return = record::Origin::of(header) && there.checksum >= 0;
   // A source that is a mirror itself may have the very batch in another epoch.
   if (last.checksum >= 0 && there.checksum >= 0) {
-    return last.checksum == there.checksum ? Continuity::kSameBatch : Continuity::kLost;
+    if (last.checksum != there.checksum) return Continuity::kLost;
+    if (!may_return) return Continuity::kSameBatch;
+    return last.epoch != base::kNoLeaderEpoch && last.epoch == there.epoch ? Continuity::kSameEpoch
+                                                                           : Continuity::kUntested;
   }
-  // A merge keeps no checksum of an import: after a loss the source imports that batch again,
-  // perhaps at the same offset. Only its leader epoch tells.
-  const bool may_return = record::Origin::of(header) && there.checksum >= 0;
   if (!may_return && last.time >= base::Timestamp(0) && there.time >= base::Timestamp(0)) {
     return last.time == there.time ? Continuity::kSameBatch : Continuity::kLost;
   }

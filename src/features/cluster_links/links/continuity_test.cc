@@ -86,6 +86,19 @@ TEST(LinkContinuity, ABatchThatTheSourceHasImportedAgainProvesNothing) {
   EXPECT_EQ(judge_continuity(last, {.batch = header}), Continuity::kLost);
 }
 
+TEST(LinkContinuity, AMirrorTakesNoImportAsProofThatARestoredSourceHasItsRecords) {
+  record::BatchHeader header = copied_header();
+  const auto after_restore = [&] {
+    return judge_continuity(BatchFingerprint::of(header),
+                            {.batch = header, .past = SourcePast::kGoneBack});
+  };
+  EXPECT_EQ(after_restore(), Continuity::kSameBatch);
+  record::Origin{base::ProducerId(record::kReservedProducerBase + 1), Offset(10)}.write_to(header);
+  EXPECT_EQ(after_restore(), Continuity::kLost);
+  EXPECT_EQ(judge_continuity(BatchFingerprint::of(header), {.batch = header}),
+            Continuity::kSameEpoch);
+}
+
 TEST(LinkContinuity, TheEpochDecidesOnlyWhenTheBatchIsGone) {
   const BatchFingerprint last = BatchFingerprint::of(copied_header());
   EXPECT_EQ(judge_continuity(last, {}), Continuity::kUnknown);

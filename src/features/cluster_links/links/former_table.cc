@@ -1,17 +1,28 @@
 #include "links/former_table.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
+#include <vector>
+
+#include "links/stops.h"
 
 namespace moldau::links {
 
 bool has_compacted_tail(const LocalTopic& topic, const Reports& reports, const Offsets& boundary) {
   const std::optional<Compacted>& compacted = topic.stored().history.compacted;
+  const std::vector<StoredNote> notes = notes_of(topic, topic.link());
   for (std::size_t i = 0; i < topic.partitions(); ++i) {
     const PartitionReport* report = reports.of(topic, i);
     if (report != nullptr && report->end <= offset_at(boundary, i)) continue;
-    // The log knows also of compaction that ended before anything noted it.
-    if (report != nullptr && report->compacted_upto > offset_at(boundary, i)) return true;
+    // The log knows also of compaction that ended before anything noted it. But it takes a skipped
+    // gap for compaction too.
+    if (report != nullptr && report->compacted_upto > offset_at(boundary, i) &&
+        std::ranges::none_of(notes[i].note.skips, [&](const Skip& skip) {
+          return !skip.compacted && skip.to == report->compacted_upto;
+        })) {
+      return true;
+    }
     if (!compacted) continue;
     if (compacted->upto.empty() || offset_at(compacted->upto, i) > offset_at(boundary, i)) {
       return true;

@@ -91,10 +91,11 @@ bool was_compared_as_table(const Saving& saving) {
   return !saving.shown.empty() && !saving.rejoins;
 }
 
-// A table is cut to nothing, so its tail begins where the source has not shown the same log.
-// Nothing when the boundary is there already.
+// A table is cut to nothing, so its tail begins where the source has not shown the same log. No
+// log may end in a skipped gap, since its followers could not reach that end. Nothing when the
+// boundary is there already.
 std::optional<Change> lower_boundary(const Situation& situation, const LocalTopic& topic,
-                                     const std::vector<std::size_t>& with_tail) {
+                                     const std::vector<std::size_t>& with_tail, bool compacted) {
   // A side topic that exists begins at the old boundary. The next step has the next name.
   const bool has_side_topic = situation.image->topic(side_topic_name(topic)) != nullptr;
   TopicState next = has_side_topic ? topic.next_step(topic.stored().phase) : topic.stored();
@@ -104,7 +105,13 @@ std::optional<Change> lower_boundary(const Situation& situation, const LocalTopi
   const Offsets shown =
       config::protection_of(topic.settings()).is_protected() ? Offsets() : saving.shown;
   for (const std::size_t i : with_tail) {
-    if (i < boundary.size()) boundary[i] = std::min(boundary[i], offset_at(shown, i));
+    if (i >= boundary.size()) continue;
+    if (compacted) boundary[i] = std::min(boundary[i], offset_at(shown, i));
+    const StoredNote stored = note_of(topic, topic.source_id(), i);
+    for (const Skip& skip : stored.note.skips) {
+      if (!skip.compacted && skip.from < boundary[i] && boundary[i] <= skip.to)
+        boundary[i] = skip.from;
+    }
   }
   if (next.phase == topic.stored().phase) return std::nullopt;
   return topic.change_to(next);
@@ -198,7 +205,7 @@ std::vector<Change> save_tail(const Situation& situation, const LocalTopic& topi
     if (base::planted(base::PlantedBug::kTailKept)) truncate_to.back() = reports[i]->end;
   }
   if (!with_tail.empty()) {
-    const auto lowered = compacted ? lower_boundary(situation, topic, with_tail) : std::nullopt;
+    const auto lowered = lower_boundary(situation, topic, with_tail, compacted);
     const Change first = lowered ? *lowered : create_side_topic(topic, boundary);
     if (auto steps = await_side_topic(situation, topic, first, with_tail)) return std::move(*steps);
     if (lowered) return {*lowered};
