@@ -113,6 +113,8 @@ TEST(TieredLog, SetsAsideACompactedHistoryThatPartsWithinOneEpoch) {
       const tier::Manifest stored = world.manifest();
       const Copies copies{&second.loop(), &second.log(), &archive, &stored};
       EXPECT_EQ(second.run(replaceable_upto(copies, stored.end, true)).value(), Offset(1));
+      // Regression: a take-over was let through, and then set these aside (seed 61932 of `eras`).
+      EXPECT_EQ(second.run(second.tiered().shared_end()).value(), Offset(1));
       continue;
     }
     ASSERT_TRUE(second.sync());

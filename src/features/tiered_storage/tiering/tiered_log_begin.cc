@@ -301,8 +301,10 @@ rt::Task<Result<base::Offset>> TieredLog::shared_end() {
   const base::Offset end = log_->end_offset();
   // A log that has trimmed all its records does not go on from the store.
   if (log_->log_start_offset() == end && end < stored.end) co_return std::min(end, stored.start);
-  co_return co_await same_upto({&tier_->loop(), log_, &visit.store(), &stored},
-                               tier::common_end(stored, log_->epochs().entries(), end));
+  // As cut_to_own() will judge after a take-over: what compaction hides may be other records.
+  co_return co_await replaceable_upto({&tier_->loop(), log_, &visit.store(), &stored},
+                                      tier::common_end(stored, log_->epochs().entries(), end),
+                                      /*gone_back=*/true);
 }
 
 rt::Task<TieredLog::Done> TieredLog::begin_from(Visit* visit, tier::Manifest stored) {
