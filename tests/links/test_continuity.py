@@ -275,50 +275,31 @@ def test_a_rejoin_keeps_the_records_before_a_skipped_gap(folder):
         expect(us.values("bets") == names("a", 5) + names("new", 3), us.values("bets"))
 
 
-def skip_and_lose(eu, us, backed_up):
-    """The mirror has five records, a skipped gap of three and one more. The source goes back to its
-    first `backed_up` records."""
-    eu.create_topic("bets", 1)
-    us.link_from(eu, "bets")
-    for offset, value in enumerate([*names("a", 5), *names("skipped", 3), "lost"]):
-        if offset == 5:
-            us.wait_for_no_lag("eu", "bets")
-            us.run("link", "pause", "eu")
-        if offset == backed_up:
-            back_up(eu)
-        eu.write("bets", [value])
-    eu.run("topic", "trim", "bets", "--before", 8, "--execute")
-    us.run("link", "resume", "eu")
-    expect(stops(us, "eu", "bets") == [(0, "gap", 5, 7)], us.link("eu"))
-    us.run("link", "resume", "eu", "--skip-gap")
-    us.wait("the record behind the gap", lambda: us.values("bets")[-1:] == ["lost"])
-    us.run("link", "pause", "eu")
-    restore(eu)
-
-
-def rejoin(region, link):
-    region.run("link", "resume", link)
-    region.wait_for_state(link, "bets", "stopped")
-    region.run("link", "rejoin", link)
-    region.wait_for_no_lag(link, "bets")
-
-
 @guards("link-source")
 def test_a_rejoin_takes_a_skipped_gap_for_no_compaction(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
-        skip_and_lose(eu, us, backed_up=3)
+        eu.create_topic("bets", 1)
+        us.link_from(eu, "bets")
+        for offset, value in enumerate([*names("a", 5), *names("skipped", 3), "lost"]):
+            if offset == 3:
+                back_up(eu)
+            if offset == 5:
+                us.wait_for_no_lag("eu", "bets")
+                us.run("link", "pause", "eu")
+            eu.write("bets", [value])
+        eu.run("topic", "trim", "bets", "--before", 8, "--execute")
+        us.run("link", "resume", "eu")
+        expect(stops(us, "eu", "bets") == [(0, "gap", 5, 7)], us.link("eu"))
+        us.run("link", "resume", "eu", "--skip-gap")
+        us.wait("the record behind the gap", lambda: us.values("bets")[-1:] == ["lost"])
+        us.run("link", "pause", "eu")
+        restore(eu)
         eu.run("topic", "trim", "bets", "--before", 2, "--execute")
-        rejoin(us, "eu")
+        us.run("link", "resume", "eu")
+        us.wait_for_state("eu", "bets", "stopped")
+        us.run("link", "rejoin", "eu")
+        us.wait_for_no_lag("eu", "bets")
         expect(us.values("bets") == names("a", 3), us.values("bets"))
-
-
-@guards("link-source")
-def test_a_rejoin_ends_no_log_inside_a_skipped_gap(folder):
-    with Region(folder, "eu") as eu, Region(folder, "us", 3) as us:
-        skip_and_lose(eu, us, backed_up=6)
-        rejoin(us, "eu")
-        expect(us.values("bets") == [*names("a", 5), "skipped0"], us.values("bets"))
-        us.wait_for_equal_replicas("bets")
 
 
 @guards("link-source")

@@ -303,6 +303,16 @@ TEST_F(LinkStops, ATableThatRejoinsWithoutACommonBatchSavesAll) {
   EXPECT_EQ(local().get(config::kLinkEndsKey), "0,10");
 }
 
+// Regression: the followers never reached their leader's end (seed 61610 of `operator`).
+TEST_F(LinkStops, ARejoinEndsNoLogInASkippedGap) {
+  make_mirror();
+  keep(0, {.skips = {{.from = Offset(9), .to = Offset(12)}}});
+  store(forced_step(local(), LinkState::kSaving));
+  put(config::kLinkEndsKey, "12,12");
+  store(transition(14, false));
+  EXPECT_EQ(local().get(config::kLinkEndsKey), "9,12");
+}
+
 TEST_F(LinkStops, OnlySkipsOutliveFailingBack) {
   make_mirror();
   const std::vector<Skip> skips = {{.from = Offset(1), .to = Offset(5)}};
