@@ -15,6 +15,14 @@ namespace {
 constexpr std::size_t kWordBits = 64;
 // A million records that become due at once must not stop the loop. The next plan takes more.
 constexpr int kRunsDueAtOnceMax = 10'000;
+// The indexes of a million runs fit no processor cache, and the loop waits while they are built. So
+// a slot has the highest bits of its key above the id, which spares a look at other keys' runs, and
+// reindex() loads the slots ahead of their use.
+constexpr std::uint32_t kIdMask = (1U << 24) - 1;
+constexpr int kTagShift = 32;
+constexpr std::uint32_t kSlotsAhead = 16;
+// Ids stay below twice the number of runs, since drop_finished() renumbers them.
+static_assert(2 * kScheduledRunsMax < kIdMask);
 
 // Producers choose the timestamps, so the sum may not fit.
 base::Timestamp due_time(base::Timestamp stamp, base::Milliseconds64 delay) {
@@ -186,9 +194,11 @@ void Schedule::change(Id id, Edit edit) {
 void Schedule::link(Id id) {
   Run& added = run(id);
   const std::size_t mask = last_of_key_.size() - 1;
+  const auto tag = static_cast<Id>(added.key >> kTagShift) & ~kIdMask;
   std::size_t slot = added.key & mask;
   for (; last_of_key_[slot] != 0; slot = (slot + 1) & mask) {
-    const Id last_id = last_of_key_[slot] - 1;
+    if ((last_of_key_[slot] & ~kIdMask) != tag) continue;
+    const Id last_id = (last_of_key_[slot] & kIdMask) - 1;
     if (last_id < dropped_ || run(last_id).key != added.key) continue;
     Run& last = run(last_id);
     last.to_next = id - last_id;
@@ -196,7 +206,8 @@ void Schedule::link(Id id) {
     break;
   }
   if (last_of_key_[slot] == 0) ++slots_used_;
-  last_of_key_[slot] = id + 1;
+  ASSERT(id < kIdMask);
+  last_of_key_[slot] = tag | (id + 1);
 }
 
 void Schedule::index(Id id) {
@@ -224,7 +235,12 @@ void Schedule::reindex() {
   last_of_key_ = std::vector<Id>();
   last_of_key_.resize(has_keys ? std::bit_ceil((runs_.size() * 3 / 2) + 1) : 0);
   free_ = std::vector<std::uint64_t>((runs_.size() / kWordBits) + 1);
-  for (Id id = 0; id < end_id(); ++id) index(id);
+  for (Id id = 0; id < end_id(); ++id) {
+    if (has_keys && id + kSlotsAhead < end_id()) {
+      __builtin_prefetch(&last_of_key_[run(id + kSlotsAhead).key & (last_of_key_.size() - 1)]);
+    }
+    index(id);
+  }
 }
 
 void Schedule::learn(const Outline& outline, std::span<const Unfinished> unfinished,

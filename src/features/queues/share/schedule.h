@@ -139,8 +139,8 @@ class Schedule {
   Waiting waiting_;
   std::vector<std::uint64_t> free_;  // a bit for each id: the run is due, and first of its key
   std::vector<Id> early_;            // a heap, with the earliest timestamp on top
-  // The id + 1 of each key's last run, with linear probing. A map would need four times the memory
-  // for a million keys. Only reindex() frees a slot.
+  // A tag and the id + 1 of each key's last run, with linear probing. A map would need four times
+  // the memory for a million keys. Only reindex() frees a slot.
   std::vector<Id> last_of_key_;
   std::size_t slots_used_ = 0;
 };
