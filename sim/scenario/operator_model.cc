@@ -141,7 +141,14 @@ void OperatorModel::promoted(const TopicAt& place, bool done) {
   forget_following(place.topic);
 }
 
-void OperatorModel::rejoined(const TopicAt& place) { forget_following(place.topic); }
+void OperatorModel::rejoined(const TopicAt& place) {
+  forget_following(place.topic);
+  for (const auto& [id, known] : lives_) {
+    for (const SeenRecord& one : known.trimmed) {
+      if (known.place == place && one.imported) imported_again_.insert(one.value);
+    }
+  }
+}
 
 void OperatorModel::rehearsed(const TopicAt& place) {
   rehearsing_.insert(place);
@@ -350,7 +357,8 @@ std::string OperatorModel::misplaced(const RegionsView& view, const TopicAt& pla
       return fmt::format("abroad: {} has {}, which is for {}", place.text(), one.value, rule);
     }
     if (is_derived_name(place.topic)) continue;
-    if (!values.insert(one.value).second && !compacted_.contains(place.topic)) {
+    if (!values.insert(one.value).second && !compacted_.contains(place.topic) &&
+        !imported_again_.contains(one.value)) {
       return fmt::format("twice: {} has {} again", place.text(), record_text(one));
     }
     if (origin->second.topic_id != seen.id && !allowed_.contains(place) &&

@@ -123,6 +123,9 @@ class OperatorModel {
   TopicSet compacted_;                      // at some time, in some region
   std::set<TopicAt> allowed_;               // at some time since the last rest
   std::map<TopicAt, Stamp> promoted_;
+  // Imports that the operator had trimmed from a merge before it rejoined. Nothing tells the region
+  // whether its source has written others in their place, and its mirrors still have the first.
+  std::set<std::string> imported_again_;
   std::set<TopicAt> promoting_;
   std::set<TopicAt> rehearsing_;
 };

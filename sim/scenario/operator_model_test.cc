@@ -240,6 +240,22 @@ TEST_F(OperatorModelTest, AMergeBringsEachCommittedRecordOnce) {
   EXPECT_EQ(broken(), "twice");
 }
 
+TEST_F(OperatorModelTest, OnlyAnImportThatWasTrimmedBeforeARejoinMayComeTwice) {
+  const auto after = [this](const TopicAt& rejoining, const std::string& value) {
+    model.rejoined(rejoining);
+    copy(uk, value);
+    const bool is_twice = broken() == "twice";
+    drop_last(uk);
+    return is_twice;
+  };
+  view.topics[eu].records[0].imported = true;
+  EXPECT_TRUE(after(eu, "a"));
+  model.trimmed(view, eu, 0, 2);
+  EXPECT_TRUE(after(uk, "a"));
+  EXPECT_TRUE(after(eu, "b"));
+  EXPECT_FALSE(after(eu, "a"));
+}
+
 TEST_F(OperatorModelTest, MergedTablesAgree) {
   merge();
   model.compacted("bets");

@@ -109,7 +109,8 @@ class LinkTeller {
       const PullReport* pull = pull_of(reports_->of(topic, i), link_->name);
       ToldPartition& partition = told.partitions.emplace_back();
       partition.partition = base::PartitionIndex(static_cast<std::int32_t>(i));
-      find_source_end(partition, topic, pull, note);
+      // A link that merges asks for last stable offsets, by which a mirror's loss looks too small.
+      if (merges || !link_->merges()) find_source_end(partition, topic, pull, note);
       if (told.state == word::kPromoting && told.problem.empty() &&
           reports_->of(topic, i) == nullptr) {
         told.problem =

@@ -240,10 +240,14 @@ TEST_F(LinkStops, ATailAvoidsTheSideTopicOfADeletedNamesake) {
 TEST_F(LinkStops, ALinkDoesNotClaimToCopyWhatItsNamesakeOfTheOtherModeHasLeft) {
   make_mirror();
   const auto told = [&](const std::string& mode) {
-    return describe_link(delta_.image(), {.name = "eu", .settings = {{"mode", mode}}}, {}, {})
+    const EndsByTopic ends = {{base::TopicName("bets"), {Offset(7), Offset(7)}}};
+    return describe_link(delta_.image(), {.name = "eu", .settings = {{"mode", mode}}}, {}, ends)
         .topics.at(0);
   };
   EXPECT_EQ(told("mirror").state, "mirroring");
+  EXPECT_EQ(told("mirror").partitions.at(0).source_end, Offset(7));
+  // Regression: a failover counted its loss up to there (seed 65754 of `operator`).
+  EXPECT_EQ(told("merge").partitions.at(0).source_end, base::kNoOffset);
   EXPECT_EQ(told("merge").state, "refused");
   EXPECT_TRUE(told("merge").problem.ends_with("moldau link failover eu --topic bets"));
   store(forced_step(local(), LinkState::kOpen));
