@@ -184,6 +184,7 @@ def test_a_cluster_with_a_mirror_creates_no_topic_of_its_link_by_itself(folder):
         expect(asks_for(eu, "t1") and asks_for(us, "local"), "a topic is not created")
         us.wait_for_no_lag("eu", "t1")
         expect(asks_for(eu, "t2") and not asks_for(us, "t3", "--timeout", 1), names(us))
+        us.wait_for_no_lag("eu", "t2")
         us.run("link", "failover", "eu")
         expect(asks_for(us, "t4"), "the promoted cluster creates no topic")
 
