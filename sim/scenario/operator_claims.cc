@@ -271,7 +271,12 @@ std::string judge_kept(const CommandScene& scene) {
       return "protection: a command has taken a hold or a lock from " + place.text();
     }
     if (!scene.settled) continue;
-    if (is->writable && was.led && is->begins_behind(was)) {
+    // The log of a new mirror may start below its first record.
+    const auto is_deleted = [is](const SeenRecord& one) {
+      return one.partition < is->logs.size() && one.offset < is->logs[one.partition].start;
+    };
+    if (is->writable && was.led && is->begins_behind(was) &&
+        std::ranges::any_of(was.records, is_deleted)) {
       return "deleted: a command has removed the first records of " + place.text();
     }
     if (was.writable && !is->writable && !scene.topics.empty() &&
