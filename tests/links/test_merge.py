@@ -77,6 +77,29 @@ def test_a_merge_refuses_what_it_cannot_order(folder):
 
 
 @guards("links")
+def test_the_first_records_of_a_batch_that_a_trim_has_cut_come_by_another_link(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us, Region(folder, "asia") as asia:
+        regions = (eu, us, asia)
+        for region in regions:
+            region.create_topic("chat", 1)
+        merge_all((eu, us), "chat")
+        eu.write("chat", "abcd")
+        us.wait("us has all", lambda: len(us.values("chat")) == 4)
+        us.run("topic", "trim", "chat", "-p", 0, "--before", 2, "--execute")
+        for source, wanted in ((us, "cd"), (eu, "cdab")):
+            asia.link_from(source, "chat", mode="merge")
+            asia.wait(f"asia has {wanted}", lambda wanted=wanted: asia.values("chat") == [*wanted])
+        asia.run("link", "verify", "eu")
+        for region in (eu, us):
+            region.link_from(asia, "chat", mode="merge")
+        eu.write("chat", ["e"])
+        for _ in range(2):
+            wait_until_merged(regions, "chat")
+        found = ["".join(region.values("chat")) for region in regions]
+        expect(found == ["abcde", "cde", "cdabe"], found)
+
+
+@guards("links")
 def test_a_record_that_one_link_has_passed_over_comes_by_another(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us, Region(folder, "asia") as asia:
         for region in (eu, us, asia):

@@ -151,6 +151,13 @@ rt::Task<Pulled<>> UnionImports::drop_known(storage::Log* log, links::Batches* b
   }
   std::erase_if(*batches,
                 [&](const auto& one) { return known.contains(one.header().base_offset); });
+  for (record::BatchView& batch : *batches) {
+    const base::ProducerId id = origin_of(batch).id;
+    if (!doubted.contains(id)) continue;
+    auto part = origins_[id].held.lacking_part(batch, pull_->context->replicas->codec_contexts());
+    if (!part) co_return halted(std::move(part.error()));
+    batch = std::move(*part);
+  }
   co_return {};
 }
 

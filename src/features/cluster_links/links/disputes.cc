@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <iterator>
 #include <ranges>
+#include <utility>
 #include <vector>
 
 #include "base/assert.h"
 #include "links/stops.h"
+#include "record/filter.h"
+#include "record/outline_reader.h"
 
 namespace moldau::links {
 namespace {
@@ -14,6 +17,17 @@ namespace {
 base::Offset origin_end_of(const record::BatchView& batch) {
   return origin_of(batch.header(), {}).end;
 }
+
+class OutsideRanges final : public record::RecordChoice {
+ public:
+  bool keep(const record::RecordView& record) override {
+    return std::ranges::none_of(ranges, [&](const auto& range) {
+      return range.first <= record.offset && record.offset <= range.second;
+    });
+  }
+
+  std::vector<std::pair<base::Offset, base::Offset>> ranges;
+};
 
 }  // namespace
 
@@ -29,8 +43,18 @@ void note_disputes(TopicState& next, const LocalTopic& topic, std::string_view l
 HeldBatches::Print HeldBatches::Print::of(const record::BatchView& batch) {
   const record::BatchHeader& header = batch.header();
   Print print{.end = origin_end_of(batch), .span = header.last_offset_delta};
+  print.last = print.span;
   if (header.record_count > header.last_offset_delta) {
     print.checksum = as_import(batch.stored(), {base::ProducerId(0), print.end}, {}).header.crc;
+    return print;
+  }
+  // A part that cannot be read counts as all of the batch, so that no record comes twice.
+  record::CodecContexts contexts;
+  auto reader = record::OutlineReader::open(batch, contexts, record::OutlineReader::Keys::kWanted);
+  record::RecordView record;
+  if (reader && reader->next(record).value_or(false)) {
+    print.first = print.last = record.offset - header.base_offset;
+    while (reader->next(record).value_or(false)) print.last = record.offset - header.base_offset;
   }
   return print;
 }
@@ -79,11 +103,37 @@ void HeldBatches::scan(const Batches& batches, base::Offset upto, base::Producer
   scanned_to_ = upto;
 }
 
+std::vector<HeldBatches::Print> HeldBatches::namesakes(const Print& print) const {
+  return {prints_.lower_bound({.end = print.end, .span = print.span}),
+          prints_.upper_bound({.end = print.end, .span = print.span, .checksum = INT64_MAX})};
+}
+
 bool HeldBatches::has(const record::BatchView& batch) const {
   const Print print = Print::of(batch);
-  const auto first = prints_.lower_bound({.end = print.end, .span = print.span});
-  if (first == prints_.end() || first->end != print.end || first->span != print.span) return false;
-  return first->checksum < 0 || print.checksum < 0 || prints_.contains(print);
+  std::int64_t lacked = print.first;
+  for (const Print& held : namesakes(print)) {
+    const bool is_other = held.checksum >= 0 && print.checksum >= 0 && held != print;
+    if (!is_other && held.first <= lacked) lacked = std::max(lacked, held.last + 1);
+  }
+  return lacked > print.last;
+}
+
+std::expected<record::BatchView, std::string> HeldBatches::lacking_part(
+    const record::BatchView& batch, record::CodecContexts& contexts) const {
+  const base::Offset base = batch.header().base_offset;
+  OutsideRanges choice;
+  for (const Print& held : namesakes(Print::of(batch))) {
+    if (held.checksum < 0) choice.ranges.emplace_back(base + held.first, base + held.last);
+  }
+  if (choice.ranges.empty()) return batch;
+  const record::FilteredBatch kept =
+      record::filter_batch(batch, choice, {.keep_empty = true}, contexts)
+          .value_or(record::FilteredBatch());
+  if (kept.batch) {
+    if (auto part = record::BatchView::parse(kept.batch->flatten())) return std::move(*part);
+  }
+  return std::unexpected("The records of the batch at offset " + std::to_string(base.value()) +
+                         " cannot be read.");
 }
 
 }  // namespace moldau::links

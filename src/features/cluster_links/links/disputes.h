@@ -6,12 +6,16 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <set>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "link_state/disputed_range.h"
 #include "link_state/linked_topic.h"
 #include "links/batches.h"
+#include "record/compression.h"
 
 namespace moldau::links {
 
@@ -41,18 +45,28 @@ class HeldBatches {
 
   [[nodiscard]] base::Offset scanned_to() const { return scanned_to_; }
   [[nodiscard]] bool has(const record::BatchView& batch) const;
+  // Returns the batch without the records that the log has. A log has a part of a batch if it got
+  // that from a region that was trimmed inside the batch. The error is a sentence for the operator.
+  [[nodiscard]] std::expected<record::BatchView, std::string> lacking_part(
+      const record::BatchView& batch, record::CodecContexts& contexts) const;
 
  private:
   struct Print {
     // The batch's end offset in the log to which it was first written, and its last offset delta.
     base::Offset end;
     std::int32_t span = 0;
-    // -1 if a trim has taken the batch's first records before it was imported.
+    // -1 for a part of a batch.
     std::int64_t checksum = -1;
+    // The offset deltas of its first and its last record.
+    std::int64_t first = 0;
+    std::int64_t last = 0;
 
     [[nodiscard]] static Print of(const record::BatchView& batch);
     friend auto operator<=>(const Print&, const Print&) = default;
   };
+
+  // Those with the end and the span of `print`: the parts in their order, and then whole batches.
+  [[nodiscard]] std::vector<Print> namesakes(const Print& print) const;
 
   base::ProducerId origin_{-1};
   // Below scanned_to(), the index has the batches with a timestamp of `since_` or later whose

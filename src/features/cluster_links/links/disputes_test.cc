@@ -46,7 +46,8 @@ TEST(HeldBatches, KnowsABatchByItsOriginAndItsRecords) {
   EXPECT_FALSE(has(kUs, imported(wanted), wanted[1]));
   EXPECT_TRUE(has(base::kNoProducerId, imported(wanted), wanted[1]));
   EXPECT_TRUE(has(kUs, wanted, imported(wanted)[1])) << "an own batch that comes back";
-  EXPECT_TRUE(has(kEu, imported(wanted, 1), wanted[0])) << "a trim has cut the batch";
+  EXPECT_FALSE(has(kEu, imported(wanted, 1), wanted[0])) << "a trim has cut the batch";
+  EXPECT_TRUE(has(kEu, imported(wanted, 1), imported(wanted, 1)[0]));
   EXPECT_TRUE(has(kEu, imported(wanted), imported(wanted, 1)[0]));
 }
 
