@@ -109,6 +109,17 @@ TEST(Policy, FindsWhereALogPartsFromTheManifest) {
   EXPECT_EQ(common({{3, 90}}, 130), 100);
   EXPECT_EQ(common({{5, 100}}, 130), 100);
   EXPECT_EQ(common({{5, 90}}, 130), 90);
+  // Regression: a leader cut off the markers of a given-up gap, and served aborted records (seed
+  // 80063 of `eras`).
+  Segment& last = manifest.segments.back();
+  manifest.was_cut = true;
+  last.merges = kGivenUp;
+  last.chunks.back().max_timestamp = base::Timestamp(1);
+  EXPECT_EQ(common({{1, 0}, {3, 50}, {4, 95}}, 130), 95) << "it has records";
+  for (Chunk& chunk : last.chunks) chunk.max_timestamp = base::Timestamp(-1);
+  EXPECT_EQ(common({{1, 0}, {3, 50}, {4, 95}}, 130), 100);
+  EXPECT_EQ(common({{1, 0}, {3, 50}, {4, 95}}, 97), 97);
+  EXPECT_EQ(common({{1, 0}, {3, 50}, {4, 80}}, 130), 80);
 }
 
 TEST(Policy, CopiesClosedAndFullSegmentsAtOnceAndTheRestInTime) {

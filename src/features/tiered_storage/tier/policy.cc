@@ -6,7 +6,9 @@
 namespace moldau::tier {
 
 // Two logs that have a batch of one epoch at one offset are equal up to there.
-base::Offset common_end(const Manifest& manifest, std::span<const logstate::EpochEntry> epochs,
+namespace {
+
+base::Offset end_by_epochs(const Manifest& manifest, std::span<const logstate::EpochEntry> epochs,
                         base::Offset log_end) {
   base::Offset stored_end = manifest.end;
   for (auto at = manifest.epochs.rbegin(); at != manifest.epochs.rend(); ++at) {
@@ -18,6 +20,19 @@ base::Offset common_end(const Manifest& manifest, std::span<const logstate::Epoc
   }
   const bool comparable = !epochs.empty() && !manifest.epochs.empty();
   return std::min(manifest.end, comparable ? epochs.front().start_offset : log_end);
+}
+
+}  // namespace
+
+base::Offset common_end(const Manifest& manifest, std::span<const logstate::EpochEntry> epochs,
+                        base::Offset log_end) {
+  const base::Offset common = end_by_epochs(manifest, epochs, log_end);
+  if (!manifest.was_cut || manifest.segments.empty()) return common;
+  // A give-up fills a gap without knowing its epochs. The placeholders have no time, and they end
+  // the transactions that were open before the gap, so no leader may cut them off.
+  const Segment& last = manifest.segments.back();
+  const bool is_filler = last.merges == kGivenUp && last.max_timestamp() < base::Timestamp(0);
+  return is_filler && common >= last.id.base ? std::min(manifest.end, log_end) : common;
 }
 
 bool is_last_copy(const ObjectId& orphan, std::span<const logstate::EpochEntry> epochs,
