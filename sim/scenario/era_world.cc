@@ -241,8 +241,13 @@ void EraWorld::destroy(const std::function<void()>& fault) {
   fault();
   left_to_copies_ +=
       stored_before - in_store() - (owner() != nullptr ? owner()->in_logs() : RecordSet());
+  // A copy aborts the transactions that were open on its disks, so their bytes save no record.
+  RecordSet aborted;
+  for (const EraSite* site : twins_) aborted += site->history.undecided & left_to_copies_;
+  for (const EraSite* site : twins_) aborted = aborted - (site->history.held & site->in_logs());
   const RecordSet destroyed =
-      (kept_before + (given_up_before - given_up()) - kept()) & ledger_.owed();
+      (kept_before + (given_up_before - given_up()) - (kept() - (aborted - in_store()))) &
+      ledger_.owed();
   note("the fault destroys " + ledger_.text_of(destroyed));
   ledger_.release(destroyed);
 }

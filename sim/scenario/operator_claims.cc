@@ -90,6 +90,8 @@ bool is_fenced(const CommandScene& scene, const RegionsView& view, const std::st
 std::string wrong_offsets(const CommandScene& scene, const client::PromotedTopic& topic,
                           const std::vector<client::GroupRemark>& left_out, base::Instant older) {
   if (std::ranges::count(left_out, topic.name, &client::GroupRemark::topic) > 0) return "";
+  const auto carried = scene.group->carried_at.find({scene.route.from, topic.name.value()});
+  if (carried != scene.group->carried_at.end() && carried->second >= older) return "";
   for (std::size_t i = 0; i < topic.ends.size(); ++i) {
     const GroupSpot there{{scene.route.from, topic.name.value()}, i};
     const GroupSpot here{{scene.route.into, topic.name.value()}, i};
@@ -123,7 +125,9 @@ std::string wrong_offsets(const CommandScene& scene, const client::PromotedTopic
 // made the topic fail back.
 bool has_given_way(const CommandScene& scene, const std::string& name, const SeenTopic& copy) {
   const SeenTopic* promoted = scene.at_end.topic(scene.route.into, name);
-  return !scene.settled && promoted != nullptr && promoted->writable && !copy.writable;
+  const SeenTopic* rival = scene.before.topic(kRegions - scene.route.from - scene.route.into, name);
+  return (!scene.settled || (rival != nullptr && rival->writable)) && promoted != nullptr &&
+         promoted->writable && !copy.writable;
 }
 
 void add_diverged(const CommandScene& scene, const std::string& name, SeenTopic& copy) {
@@ -212,7 +216,7 @@ std::string judge_switched(const CommandScene& scene, const client::SwitchoverCl
     if (topic.earlier) continue;
     const std::string& name = topic.name.value();
     const SeenTopic* copy = scene.after.topic(scene.route.into, name);
-    if (copy == nullptr || (scene.settled && !copy->writable)) {
+    if (copy == nullptr || (scene.settled && !copy->writable && !has_given_way(scene, name, *copy))) {
       return "not promoted: " + name + " takes no writes after its switchover";
     }
     std::string wrong = whole ? loss_in(scene, name, *copy, claims.nothing_lost) : "";

@@ -263,6 +263,7 @@ void OperatorWorld::note_promotion(const CommandScene& scene,
       model_.promoted(place, true);
       const SeenTopic* seen = scene.before.topic(place.region, name);
       if (seen == nullptr || seen->writable) continue;
+      group_.carried_at[place] = world_.world().now();
       std::erase_if(group_.committed_in_mirror,
                     [&](const GroupSpot& spot) { return spot.place == place; });
     }

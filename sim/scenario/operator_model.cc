@@ -281,8 +281,10 @@ std::string OperatorModel::lack(const SeenTopic& source, const SeenTopic& copy,
       // A partition that the copy does not have yet begins where the source's does.
       if (!source.has(one.value)) continue;
     } else if (!merges && one.offset < copy.logs[one.partition].start && !copy.writable &&
-               promoted_.contains(life(copy).place)) {
-      // A former writer keeps its log start when it fails back. `link verify` tells of the rest.
+               (promoted_.contains(life(copy).place) ||
+                (promoted_.contains(life(source).place) && destroyed_.contains(one.value)))) {
+      // A topic keeps its log start when it fails back: a former writer, or a mirror that has begun
+      // behind a trim. `link verify` tells of the rest.
       continue;
     } else if (merges) {
       if (one.imported || !one.committed || one.offset >= source.logs[one.partition].stable) {
