@@ -383,10 +383,13 @@ bool Regions::stop_writers() {
 // --- Looking into the nodes
 
 broker::ImagePtr Regions::image(std::size_t region) const {
+  const broker::Broker* newest = nullptr;
   for (const auto& process : regions_.at(region).processes) {
-    if (process->serving()) return process->broker().image();
+    if (!process->serving()) continue;
+    const broker::Broker& node = process->broker();
+    if (newest == nullptr || node.image_offset() > newest->image_offset()) newest = &node;
   }
-  return nullptr;
+  return newest == nullptr ? nullptr : newest->image();
 }
 
 std::vector<ReplicaLog> Regions::logs(std::size_t region, const std::string& topic,

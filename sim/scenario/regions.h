@@ -108,7 +108,7 @@ class Regions {
   }
 
   // --- Looking into the nodes
-  // The metadata of the first node that serves; null without one.
+  // The newest metadata of a node that serves; null without one.
   [[nodiscard]] broker::ImagePtr image(std::size_t region) const;
   // Of the replicas on nodes that serve, the leader's first; empty while there is no leader.
   [[nodiscard]] std::vector<ReplicaLog> logs(std::size_t region, const std::string& topic,
