@@ -112,7 +112,6 @@ TEST(Policy, FindsWhereALogPartsFromTheManifest) {
   // Regression: a leader cut off the markers of a given-up gap, and served aborted records (seed
   // 80063 of `eras`).
   Segment& last = manifest.segments.back();
-  manifest.was_cut = true;
   last.merges = kGivenUp;
   last.chunks.back().max_timestamp = base::Timestamp(1);
   EXPECT_EQ(common({{1, 0}, {3, 50}, {4, 95}}, 130), 95) << "it has records";

@@ -27,7 +27,7 @@ base::Offset end_by_epochs(const Manifest& manifest, std::span<const logstate::E
 base::Offset common_end(const Manifest& manifest, std::span<const logstate::EpochEntry> epochs,
                         base::Offset log_end) {
   const base::Offset common = end_by_epochs(manifest, epochs, log_end);
-  if (!manifest.was_cut || manifest.segments.empty()) return common;
+  if (manifest.segments.empty()) return common;
   // A give-up fills a gap without knowing its epochs. The placeholders have no time, and they end
   // the transactions that were open before the gap, so no leader may cut them off.
   const Segment& last = manifest.segments.back();

@@ -1,4 +1,5 @@
 // A store that goes back, and a leader whose history parts from the store's.
+#include "tiering/lost_objects.h"
 #include "tiering/replica_test.h"
 
 namespace moldau::tiering::testing {
@@ -20,6 +21,30 @@ TEST(TieredLog, ServesWhatAnOlderStoreHasBeforeTheGap) {
   };
   EXPECT_EQ(read(Offset(19)).value().next_offset, Offset(20));
   EXPECT_FALSE(read(Offset(20)).has_value());
+}
+
+// Regression: another replica then freed the last copy of the rest (seed 81653 of `eras`).
+// Guards: tier
+TEST(TieredLog, ALeaderPassesOverNoMoreThanWasGivenUp) {
+  World world;
+  Replica replica(world);
+  replica.fill(20);
+  ASSERT_TRUE(replica.sync());
+  const sim::Bucket::Objects older = world.bucket.objects();
+  replica.fill(40);
+  ASSERT_TRUE(replica.sync());
+  world.bucket.objects() = older;
+  const auto copies_after_giving_up = [&](storage::OffsetRange gap) {
+    const Archive archive = replica.tier().archive(kId, {});
+    EXPECT_TRUE(replica.run(give_up(&archive, gap, true)).has_value());
+    replica.restart(true);
+    return replica.sync();
+  };
+  ASSERT_GT(replica.local_start(), Offset(30));
+  EXPECT_FALSE(copies_after_giving_up({Offset(20), Offset(30)}));
+  EXPECT_EQ(world.manifest().end, Offset(30));
+  EXPECT_TRUE(copies_after_giving_up({Offset(30), replica.local_start()}));
+  EXPECT_EQ(world.manifest().end, Offset(60));
 }
 
 // Guards: tier
@@ -117,6 +142,7 @@ TEST(TieredLog, SetsAsideTheOriginalsRecordsAtOffsetsThatACopyHasTrimmed) {
     copy.epoch = LeaderEpoch(1'000'000);
     copy.fill(6);
     ASSERT_TRUE(copy.run(copy.log().delete_records_to(Offset(7))).has_value());
+    EXPECT_EQ(copy.run(copy.tiered().shared_end()).value(), Offset(0)) << "it may not take over";
     if (off) turn_tier_off(world);
     visit_in_new_era(copy);
     EXPECT_LE(world.rescued().at(0).start, Offset(2));

@@ -218,21 +218,20 @@ rt::Task<Result<std::vector<base::SharedBytes>>> surviving_chunks(
   co_return chunks;
 }
 
-// The leader passes over the gap behind a manifest that was cut.
+// Fills the gap behind the manifest's end. An open gap would let the next leader pass over more,
+// although only another replica has those records.
 rt::Task<Result<void>> accept_gap(const Archive* archive, tier::Manifest* manifest,
                                   base::Offset upto) {
-  if (!manifest->open.empty()) {
-    const tier::Segment gap{
-        .id = {.base = manifest->end}, .chunks = {{.end = upto}}, .last_copied = manifest->synced};
-    // Leaders copy only decided transactions, but nothing says how those at a cut have ended.
-    if (manifest->was_cut) co_return refusal("a transaction is open before the lost offsets");
-    manifest->open.clear();
-    manifest->segments.push_back(CO_TRY(co_await write_with_placeholders(
-        archive, manifest, gap, std::vector<base::SharedBytes>(1), {})));
-    manifest->end = upto;
-  }
-  manifest->segments.back().merges = tier::kGivenUp;
-  manifest->was_cut = true;
+  // Leaders copy only decided transactions, but nothing says how those at a cut have ended.
+  if (manifest->was_cut && !manifest->open.empty())
+    co_return refusal("a transaction is open before the lost offsets");
+  const tier::Segment gap{
+      .id = {.base = manifest->end}, .chunks = {{.end = upto}}, .last_copied = manifest->synced};
+  manifest->open.clear();
+  manifest->segments.push_back(CO_TRY(co_await write_with_placeholders(
+      archive, manifest, gap, std::vector<base::SharedBytes>(1), {})));
+  manifest->end = upto;
+  manifest->was_cut = false;
   co_return Result<void>();
 }
 

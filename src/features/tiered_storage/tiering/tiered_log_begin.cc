@@ -298,12 +298,12 @@ rt::Task<Result<base::Offset>> TieredLog::shared_end() {
   CO_TRY(open_archive(visit, false));
   const tier::Manifest stored = CO_TRY(co_await visit.store().load()).manifest;
   CO_TRY(of_log(co_await access_.load()));
-  const base::Offset end = log_->end_offset();
-  // A log that has trimmed all its records does not go on from the store.
-  if (log_->log_start_offset() == end && end < stored.end) co_return std::min(end, stored.start);
-  // As cut_to_own() will judge after a take-over: what compaction hides may be other records.
-  co_return co_await replaceable_upto({&tier_->loop(), log_, &visit.store(), &stored},
-                                      tier::common_end(stored, log_->epochs().entries(), end),
+  const base::Offset common =
+      tier::common_end(stored, log_->epochs().entries(), log_->end_offset());
+  // As cut_to_own() will judge after a take-over: what a deletion or compaction hides may be other
+  // records.
+  if (common <= log_->log_start_offset()) co_return std::min(common, stored.start);
+  co_return co_await replaceable_upto({&tier_->loop(), log_, &visit.store(), &stored}, common,
                                       /*gone_back=*/true);
 }
 
