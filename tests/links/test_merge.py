@@ -125,6 +125,29 @@ def test_a_record_that_one_link_has_passed_over_comes_by_another(folder):
 
 
 @guards("links")
+def test_a_trim_up_to_a_late_batch_brings_no_record_back(folder):
+    with (Region(folder, "eu") as eu, Region(folder, "us") as us, Region(folder, "uk") as uk,
+          Region(folder, "asia") as asia):
+        for region in (eu, us, uk, asia):
+            region.create_topic("chat", 1)
+        for batch in ("ab", "cd"):
+            eu.write("chat", batch)
+        for region in (us, uk):
+            region.link_from(eu, "chat", mode="merge")
+            region.wait("all records", lambda region=region: len(region.values("chat")) == 4)
+        us.run("topic", "trim", "chat", "--before", 2, "--execute")
+        for source, wanted in ((us, "cd"), (eu, "cdab")):
+            asia.link_from(source, "chat", mode="merge")
+            asia.wait(f"asia has {wanted}", lambda wanted=wanted: asia.values("chat") == [*wanted])
+        # An empty batch has the offset 2.
+        asia.run("topic", "trim", "chat", "--before", 3, "--execute")
+        uk.write("chat", "e")
+        asia.link_from(uk, "chat", mode="merge")
+        asia.wait("asia has all of uk", lambda: "e" in asia.values("chat"))
+        expect(asia.values("chat") == [*"abe"], asia.values("chat"))
+
+
+@guards("links")
 def test_tables_converge_and_keep_the_writes_that_lose(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         regions = (eu, us)

@@ -207,12 +207,18 @@ rt::Task<Pulled<bool>> UnionImports::was_deleted(storage::Log* log,
   }
   Origin& known = origins_[origin.id];
   const base::Offset end = log->end_offset();
+  // The origin's first batch, and the one behind it: that is empty if the first came late.
+  links::Batches first;
   for (base::Offset at = start; known.start != start;) {
-    const links::Batches read = CO_TRY(co_await read_own(pull_, log, &at, end, false));
-    const auto first = std::ranges::find(
-        read, origin.id, [](const record::BatchView& one) { return one.header().producer_id; });
-    if (first == read.end() && at < end) continue;
-    known.first_end = first == read.end() ? base::Offset(INT64_MAX) : origin_of(*first).end;
+    for (const record::BatchView& one : CO_TRY(co_await read_own(pull_, log, &at, end, false))) {
+      if (first.size() == 1 || (first.empty() && one.header().producer_id == origin.id))
+        first.push_back(one);
+    }
+    if (first.size() < 2 && at < end) continue;
+    const bool came_late = first.size() == 2 && first[1].header().producer_id == origin.id &&
+                           first[1].header().record_count == 0;
+    known.first_end =
+        first.empty() ? base::Offset(INT64_MAX) : origin_of(first[came_late ? 1 : 0]).end;
     known.start = start;
   }
   co_return origin.end <= known.first_end;

@@ -20,7 +20,7 @@ class UnionImports {
  private:
   struct Origin {
     links::HeldBatches held;
-    // The origin's end offset of its first batch in the log, while the log starts at `start`.
+    // How far the origin had come with its first batch in the log, while the log starts at `start`.
     base::Offset first_end{INT64_MAX};
     base::Offset start{-1};
   };

@@ -68,7 +68,7 @@ TEST(HeldBatches, ScansAgainForWhatItHasNotKeptOrHasSkipped) {
   EXPECT_EQ(held.scanned_to(), base::Offset(0));
 }
 
-TEST(LateBatches, FollowAnEmptyOneThatKeepsTheHighestOffset) {
+TEST(LateBatches, LieBetweenEmptyOnesThatKeepTheHighestOffset) {
   const auto ends_of = [](const Batches& log) {
     std::string text;
     for (const record::BatchView& batch : log) {
@@ -78,7 +78,8 @@ TEST(LateBatches, FollowAnEmptyOneThatKeepsTheHighestOffset) {
     }
     return text;
   };
-  EXPECT_EQ(ends_of(imported({batch_ending_at(4), batch_ending_at(8)}, 0, 6)), " empty 6 4 8");
+  EXPECT_EQ(ends_of(imported({batch_ending_at(4), batch_ending_at(8)}, 0, 6)),
+            " empty 6 4 empty 6 8");
   EXPECT_EQ(ends_of(imported({batch_ending_at(4)}, 0, std::int64_t{1} << 31)),
             " empty 2147483648 4 empty 2147483648");
 }

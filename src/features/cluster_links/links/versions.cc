@@ -136,8 +136,7 @@ std::expected<Judged, std::string> take_all(const Batches& batches, const Import
     } else {
       add(batch.stored(), origin);
     }
-    // Those bits are the producer's epoch, and a new epoch discards the earlier batches.
-    if (origin.end.value() >> 31 != highest.value() >> 31) add_empty();
+    if (late) add_empty();
   }
   return judged;
 }

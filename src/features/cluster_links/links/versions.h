@@ -80,7 +80,8 @@ struct Judged {
 
 // Returns the batches as a merged topic without compaction appends them. `reached` has for each of
 // their origins the highest end offset that the log has had. A batch that ends no higher is late.
-// It gets an empty batch with that offset in front, so that the log's producer state keeps it.
+// It gets an empty batch with that offset on either side, so that the log and its producer state
+// keep that offset, wherever the log is truncated or trimmed.
 [[nodiscard]] std::expected<Judged, std::string> take_all(
     const Batches& batches, const ImportParameters& terms,
     std::map<base::ProducerId, base::Offset> reached, record::CodecContexts& contexts);
