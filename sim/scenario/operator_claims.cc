@@ -216,7 +216,8 @@ std::string judge_switched(const CommandScene& scene, const client::SwitchoverCl
     if (topic.earlier) continue;
     const std::string& name = topic.name.value();
     const SeenTopic* copy = scene.after.topic(scene.route.into, name);
-    if (copy == nullptr || (scene.settled && !copy->writable && !has_given_way(scene, name, *copy))) {
+    if (copy == nullptr ||
+        (scene.settled && !copy->writable && !has_given_way(scene, name, *copy))) {
       return "not promoted: " + name + " takes no writes after its switchover";
     }
     std::string wrong = whole ? loss_in(scene, name, *copy, claims.nothing_lost) : "";

@@ -16,9 +16,9 @@ namespace moldau::sim {
 struct GroupMemory {
   std::map<GroupSpot, base::Instant> committed_at;
   std::map<TopicAt, base::Instant> carried_at;  // by the topic's last promotion there
-  std::set<GroupSpot> committed_in_mirror;  // since the topic was last promoted there
-  std::set<TopicAt> in_transaction;         // at some time
-  std::set<std::size_t> members;            // the regions in which it has one
+  std::set<GroupSpot> committed_in_mirror;      // since the topic was last promoted there
+  std::set<TopicAt> in_transaction;             // at some time
+  std::set<std::size_t> members;                // the regions in which it has one
 };
 
 // The circumstances of one command.

@@ -9,7 +9,7 @@ namespace moldau::tier {
 namespace {
 
 base::Offset end_by_epochs(const Manifest& manifest, std::span<const logstate::EpochEntry> epochs,
-                        base::Offset log_end) {
+                           base::Offset log_end) {
   base::Offset stored_end = manifest.end;
   for (auto at = manifest.epochs.rbegin(); at != manifest.epochs.rend(); ++at) {
     const auto own = std::ranges::find(epochs, at->epoch, &logstate::EpochEntry::epoch);
