@@ -79,6 +79,20 @@ def test_older_disks_are_refused_and_a_job_skips_nothing_in_their_replacement(fo
         expect(new.read("orders") == new.read("invoices") == orders, new.read("invoices"))
 
 
+@guards("one-owner")
+def test_older_disks_are_refused_after_a_restore_has_taken_their_objects(folder):
+    with Site(folder, "main") as site, twin(folder, site) as older, Site(folder, "new") as new:
+        site.tiered("orders")
+        snapshot(site, older)
+        site.write("orders", ["later"])
+        site.tier("sync")
+        go_back(site, older)
+        wait_until_read_only(site)
+        new.tier("restore", "--from", site.id, "--take-over")
+        lacks = refused_take_over(site)
+        expect(lacks == f"topic orders: cluster {new.id} has taken over its objects", lacks)
+
+
 @guards("one-owner", "access", "protected")
 def test_each_later_change_that_a_take_over_would_undo_is_refused(folder):
     changes = {

@@ -155,7 +155,6 @@ rt::Task<Outcome<void>> StoreComparison::compare_folder(base::TopicId id) {
 Outcome<void> StoreComparison::compare(const base::TopicIdPartition& id,
                                        const tier::Manifest& manifest) {
   using enum tier::State;
-  if (manifest.state == kTakenOver) return {};
   const bool is_deleted = manifest.state == kDeleted || deleted.contains(id.topic_id);
   const metadata::Topic* topic = image->topic(id.topic_id);
   if (topic == nullptr) {
@@ -169,6 +168,10 @@ Outcome<void> StoreComparison::compare(const base::TopicIdPartition& id,
     return {};
   }
   const std::string subject = "topic " + topic->name.value();
+  if (manifest.state == kTakenOver) {
+    lacks.emplace(subject, "cluster " + manifest.heir + " has taken over its objects");
+    return {};
+  }
   const std::int64_t switches = metadata::tier_switches(*image, id.topic_id).value_or(0);
   if (is_deleted || tiering::switches_of(manifest) > switches) {
     lacks.emplace(subject, is_deleted ? "the store's owner has deleted it"
