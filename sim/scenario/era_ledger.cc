@@ -141,9 +141,11 @@ std::string EraLedger::wrongly_served(const Served& served, const RecordSet& del
   }
   const RecordSet all = served.records();
   RecordSet back = all & deleted;
+  const RecordSet successors = all + accepted_gaps;
   // Each replica, and the store, is compacted at its own time.
   std::erase_if(back, [&](std::size_t number) {
-    return replaced.contains(number) && (records_[number].tombstone || has_successor(number, all));
+    return replaced.contains(number) &&
+           (records_[number].tombstone || has_successor(number, successors));
   });
   return back.empty() ? "" : "deleted, and back: " + text_of(back);
 }

@@ -97,6 +97,8 @@ class EraLedger {
   [[nodiscard]] std::string torn(const RecordSet& served, const RecordSet& expected) const;
 
   RecordSet ever_stored;
+  // That `tier give-up` has named. Every copy reads the owner's manifests, also on older disks.
+  RecordSet accepted_gaps;
   std::set<std::string> ever_untiered;  // topics
   // As of the last `moldau tier sync`. It goes back with the store.
   History synced;

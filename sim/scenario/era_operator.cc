@@ -327,14 +327,7 @@ void EraOperator::accept_gaps(EraSite& site, const base::TopicPartition& id,
       return one.partition != id.partition || one.offset < first || one.offset > last;
     });
     site.history.in_gaps += (gap & site.history.held) - site.in_logs();
-    // A copy reads the owner's manifests, so it too shows the older values that the command names.
-    std::vector<History*> readers{&site.history, &ledger.synced};
-    for (EraSite* twin : world_->twins()) readers.push_back(&twin->history);
-    for (History* history : readers) {
-      for (const std::size_t number : history->replaced) {
-        if (ledger.has_successor(number, gap)) history->deleted.erase(number);
-      }
-    }
+    ledger.accepted_gaps += gap;
   }
 }
 
