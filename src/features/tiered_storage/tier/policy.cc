@@ -4,10 +4,9 @@
 #include <utility>
 
 namespace moldau::tier {
-
-// Two logs that have a batch of one epoch at one offset are equal up to there.
 namespace {
 
+// Two logs that have a batch of one epoch at one offset are equal up to there.
 base::Offset end_by_epochs(const Manifest& manifest, std::span<const logstate::EpochEntry> epochs,
                            base::Offset log_end) {
   base::Offset stored_end = manifest.end;
