@@ -89,6 +89,11 @@ base::ProducerId origin_id(std::string_view cluster_id, const base::TopicId& top
   return base::ProducerId(record::kReservedProducerBase | std::max<std::int64_t>(bits, 1));
 }
 
+std::unexpected<std::string> unreadable_batch(const record::BatchView& batch) {
+  return std::unexpected("The records of the batch at offset " +
+                         std::to_string(batch.header().base_offset.value()) + " cannot be read.");
+}
+
 record::Origin origin_of(const record::BatchHeader& header, base::ProducerId holder) {
   return record::Origin::of(header).value_or(record::Origin{holder, header.next_offset()});
 }

@@ -22,6 +22,9 @@ using Batches = std::vector<record::BatchView>;
 // operator.
 [[nodiscard]] std::expected<Batches, std::string> whole_batches(const base::ByteChain& records);
 
+// Returns the error for a batch whose records cannot be read, as a sentence for the operator.
+[[nodiscard]] std::unexpected<std::string> unreadable_batch(const record::BatchView& batch);
+
 // Reports whether compaction has removed a record between offset `from` and the end of the batches.
 [[nodiscard]] bool has_holes(const Batches& batches, base::Offset from);
 

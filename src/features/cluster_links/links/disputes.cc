@@ -103,15 +103,16 @@ void HeldBatches::scan(const Batches& batches, base::Offset upto, base::Producer
   scanned_to_ = upto;
 }
 
-std::vector<HeldBatches::Print> HeldBatches::namesakes(const Print& print) const {
-  return {prints_.lower_bound({.end = print.end, .span = print.span}),
+std::vector<HeldBatches::Print> HeldBatches::namesakes(const record::BatchView& batch) const {
+  const Print print{.end = origin_end_of(batch), .span = batch.header().last_offset_delta};
+  return {prints_.lower_bound(print),
           prints_.upper_bound({.end = print.end, .span = print.span, .checksum = INT64_MAX})};
 }
 
 bool HeldBatches::has(const record::BatchView& batch) const {
   const Print print = Print::of(batch);
   std::int64_t lacked = print.first;
-  for (const Print& held : namesakes(print)) {
+  for (const Print& held : namesakes(batch)) {
     const bool is_other = held.checksum >= 0 && print.checksum >= 0 && held != print;
     if (!is_other && held.first <= lacked) lacked = std::max(lacked, held.last + 1);
   }
@@ -122,7 +123,7 @@ std::expected<record::BatchView, std::string> HeldBatches::lacking_part(
     const record::BatchView& batch, record::CodecContexts& contexts) const {
   const base::Offset base = batch.header().base_offset;
   OutsideRanges choice;
-  for (const Print& held : namesakes(Print::of(batch))) {
+  for (const Print& held : namesakes(batch)) {
     if (held.checksum < 0) choice.ranges.emplace_back(base + held.first, base + held.last);
   }
   if (choice.ranges.empty()) return batch;
@@ -132,8 +133,7 @@ std::expected<record::BatchView, std::string> HeldBatches::lacking_part(
   if (kept.batch) {
     if (auto part = record::BatchView::parse(kept.batch->flatten())) return std::move(*part);
   }
-  return std::unexpected("The records of the batch at offset " + std::to_string(base.value()) +
-                         " cannot be read.");
+  return unreadable_batch(batch);
 }
 
 }  // namespace moldau::links

@@ -65,8 +65,8 @@ class HeldBatches {
     friend auto operator<=>(const Print&, const Print&) = default;
   };
 
-  // Those with the end and the span of `print`: the parts in their order, and then whole batches.
-  [[nodiscard]] std::vector<Print> namesakes(const Print& print) const;
+  // Those with the end and the span of `batch`: the parts in their order, and then whole batches.
+  [[nodiscard]] std::vector<Print> namesakes(const record::BatchView& batch) const;
 
   base::ProducerId origin_{-1};
   // Below scanned_to(), the index has the batches with a timestamp of `since_` or later whose

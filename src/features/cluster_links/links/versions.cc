@@ -20,11 +20,6 @@ namespace {
 // A batch of losers ends when it has so much.
 constexpr std::size_t kLoserBatchBytes = std::size_t{512} << 10;
 
-std::unexpected<std::string> unreadable_batch(const record::BatchView& batch) {
-  return std::unexpected("The records of the batch at offset " +
-                         std::to_string(batch.header().base_offset.value()) + " cannot be read.");
-}
-
 class FromOffset final : public record::RecordChoice {
  public:
   explicit FromOffset(base::Offset from) : from_(from) {}
