@@ -1,13 +1,20 @@
 """A released controller succeeds one that died in the middle of a large decision."""
 
 import contextlib
+import re
 
 from tests.bench import simulated_brokers, wire
 from tests.lib.harness import MOLDAU, Cluster, expect, guards
 from tests.upgrade.releases import RELEASED
 
 TOPICS, PARTITIONS = 3, 8000
-OFFLINE = "moldau_cluster_partitions_offline"
+APPLIED = "moldau_metadata_offset"
+
+
+def offline_counts(cluster):
+    """Only the active controller reports one, and a busy machine can cause an election."""
+    pages = "".join(node.get("/metrics")[1] for node in cluster)
+    return set(map(int, re.findall(r"^moldau_cluster_partitions_offline (\d+)$", pages, re.M)))
 
 
 def log_bytes(node):
@@ -62,11 +69,11 @@ def test_half_a_fencing_leaves_no_partition_offline(folder):
         expect(not last.heartbeat(), "the last broker is fenced")
         quorum.create_topic("later", 1)
         expect(log_bytes(follower) > with_first_batch, "the first batch was not committed")
-        successor = by_port[quorum.active]
-        offset = max(node.metric("moldau_metadata_offset") for node in cluster)
-        cluster.wait("the successor has applied it",
-                     lambda: successor.metric("moldau_metadata_offset") >= offset)
-        expect(successor.metric(OFFLINE) == 0, f"{successor.metric(OFFLINE):g} are offline")
+        offset = max(node.metric(APPLIED) for node in cluster)
+        cluster.wait("both have applied it",
+                     lambda: all(node.metric(APPLIED) >= offset for node in cluster))
+        counts = cluster.wait("a controller is active", lambda: offline_counts(cluster))
+        expect(counts == {0}, f"{counts} are offline")
         expect(last.heartbeat(want_fence=True), "the successor does not fence the broker")
         cluster.wait("the whole fencing takes effect",
-                     lambda: successor.metric(OFFLINE) == TOPICS * PARTITIONS + 1)
+                     lambda: offline_counts(cluster) == {TOPICS * PARTITIONS + 1})
