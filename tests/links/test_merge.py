@@ -148,6 +148,36 @@ def test_a_trim_up_to_a_late_batch_brings_no_record_back(folder):
 
 
 @guards("links")
+def test_a_trim_stands_only_for_the_batches_that_it_has_deleted(folder):
+    with Region(folder, "eu") as eu, Region(folder, "us") as us, Region(folder, "asia") as asia:
+        for region in (eu, us, asia):
+            region.create_topic("chat", 1)
+        us.link_from(eu, "chat", mode="merge")
+        for batch in ("ab", "cd", "ef"):
+            eu.write("chat", batch)
+        us.wait("us has all", lambda: len(us.values("chat")) == 6)
+        us.run("topic", "trim", "chat", "--before", 4, "--execute")
+        # The trim in asia takes only a record of its own.
+        asia.write("chat", "x")
+        asia.link_from(us, "chat", mode="merge")
+        asia.wait("asia has all of us", lambda: asia.values("chat") == [*"xef"])
+        asia.run("topic", "trim", "chat", "--before", 1, "--execute")
+        asia[1].kill()
+        asia.start()
+        asia.link_from(eu, "chat", mode="merge")
+        asia.wait_for_no_lag("eu", "chat")
+        expect(asia.values("chat") == [*"efabcd"], asia.values("chat"))
+        # A region that has kept them brings no batch back that a trim has deleted.
+        asia.run("topic", "trim", "chat", "--before", 11, "--execute")
+        asia.run("link", "delete", "eu")
+        eu.write("chat", "g")
+        asia.wait("us passes g on", lambda: asia.values("chat") == ["g"])
+        asia.link_from(eu, "chat", mode="merge")
+        asia.wait_for_no_lag("eu", "chat")
+        expect(asia.values("chat") == ["g"], asia.values("chat"))
+
+
+@guards("links")
 def test_tables_converge_and_keep_the_writes_that_lose(folder):
     with Region(folder, "eu") as eu, Region(folder, "us") as us:
         regions = (eu, us)

@@ -20,7 +20,7 @@
 #include "storage/internal/log/log_change.h"
 #include "storage/internal/log/log_files.h"
 #include "storage/internal/log/note_files.h"
-#include "storage/internal/log/segment_scan.h"
+#include "storage/internal/log/past_producers.h"
 #include "storage/internal/log/tier_state.h"
 #include "storage/internal/log/txn_index.h"
 #include "storage/internal/own_file.h"
@@ -38,26 +38,6 @@ constexpr std::size_t kForkChunkBytes = std::size_t{1} << 20;
 // An active segment of this size is closed, so that it can be shared, when the fork takes all of
 // it.
 constexpr std::uint64_t kRolledForForkBytes = std::uint64_t{16} << 20;
-
-class ProducersUpto final : public internal::BatchVisitor {
- public:
-  ProducersUpto(logstate::ProducerState& state, base::Offset end) : state_(&state), end_(end) {}
-  bool visit(const internal::ScannedBatch& batch) override {
-    const record::BatchHeader& header = batch.header;
-    if (header.base_offset >= end_) return false;
-    if (header.base_offset < state_->end_offset()) return true;
-    if (header.attributes.control() && header.magic == record::kMagic2) {
-      state_->replay_control(header, batch.marker);
-    } else {
-      state_->replay(header);
-    }
-    return true;
-  }
-
- private:
-  logstate::ProducerState* state_;
-  base::Offset end_;
-};
 
 class ForkStaging {
  public:
@@ -325,35 +305,8 @@ rt::Task<Result<void>> ForkStaging::write(base::SharedBytes bytes, internal::Seg
 rt::Task<Result<std::vector<logstate::ProducerEntry>>> ForkStaging::open_transactions() {
   std::vector<logstate::ProducerEntry> open;
   if (terms_.start == terms_.end) co_return open;
-  logstate::ProducerState state;
-  const std::vector<base::Offset> snapshots = log_->producer_snapshots;
-  for (auto at = snapshots.rbegin(); at != snapshots.rend(); ++at) {
-    if (*at > terms_.end) continue;
-    const auto content = co_await internal::read_own_file(
-        disk(), log_->file_path(*at, internal::kProducerSnapshotSuffix));
-    if (!content) continue;  // A newer checkpoint has taken its place.
-    const auto entries = logstate::decode_producer_snapshot(content->span());
-    if (!entries) continue;
-    state.load(*entries, *at);
-    break;
-  }
-  ProducersUpto replay(state, terms_.end);
-  const std::vector<internal::SegmentRef> segments = log_->segments;
-  for (std::size_t i = 0; i < segments.size() && state.end_offset() < terms_.end; ++i) {
-    const internal::SegmentRef& segment = segments[i];
-    if (segment->base_offset >= terms_.end) break;
-    if (i + 1 < segments.size() && segments[i + 1]->base_offset <= state.end_offset()) continue;
-    const std::uint64_t from = CO_TRY(co_await position_for(*log_, segment, state.end_offset()));
-    const rt::FileRef file = CO_TRY(co_await internal::open_segment(*log_, segment));
-    const internal::ScanOptions options{.from = from,
-                                        .upto = segment->written,
-                                        .crc_from = internal::kNoCrc,
-                                        .offset_min = segment->base_offset};
-    const auto end = CO_TRY(co_await scan_segment(*log_->store->loop, file, options, replay));
-    if (!end.fault.empty()) {
-      co_return error(ErrorCode::kCorruptMessage, file->path() + " is damaged: " + end.fault);
-    }
-  }
+  logstate::ProducerState state = co_await internal::newest_producers(*log_, {}, terms_.end);
+  CO_TRY(co_await internal::replay_producers(log_, &state, terms_.end));
   for (const auto& [id, producer] : state.producers()) {
     if (producer.current_txn_first_offset) open.push_back(producer);
   }

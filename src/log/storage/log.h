@@ -281,6 +281,10 @@ class Log {
   [[nodiscard]] const logstate::ProducerState& producers() const;
   // The batches below this offset are from before LogOptions::promotion; -1 without one.
   [[nodiscard]] base::Offset promoted_at() const;
+  // Returns a state that has this producer as it was at the log's start. Returns nothing if the
+  // files do not tell: the replica has begun there, or the start lies in tiered storage.
+  [[nodiscard]] rt::Task<Result<std::optional<logstate::ProducerState>>> producer_at_start(
+      base::ProducerId id);
 
   // --- Changing the past; durable when they return ----------------------------------------------
   // Drops everything at and above `offset`. When that lies inside a batch, the log ends where the

@@ -2,7 +2,9 @@
 #include <algorithm>
 
 #include "base/result.h"
+#include "storage/internal/log/deferred_writes.h"
 #include "storage/internal/log/log_reader.h"
+#include "storage/internal/log/past_producers.h"
 #include "storage/internal/log/tier_state.h"
 #include "storage/internal/recovery/log_mending.h"
 #include "storage/internal/store_state.h"
@@ -65,6 +67,27 @@ rt::Task<Result<PointInTime>> Log::point_in_time(base::Timestamp time) {
                       last->record_count != last->last_offset_delta + 1;
   }
   co_return point;
+}
+
+rt::Task<Result<std::optional<logstate::ProducerState>>> Log::producer_at_start(
+    base::ProducerId id) {
+  CO_TRY(co_await prepare());
+  internal::LogState& log = *state_;
+  const internal::UseOfLog use(log);
+  CO_TRY(co_await internal::write_deferred(&log));
+  if (log.segments.empty() || internal::has_remote_part(log)) co_return std::nullopt;
+  const base::Offset start = log.log_start;
+  const base::Offset first = log.segments.front()->base_offset;
+  logstate::ProducerState state = co_await internal::newest_producers(log, {}, start);
+  const bool has_snapshot = state.end_offset() >= first;
+  Result<void> replayed;
+  if (has_snapshot) replayed = co_await internal::replay_producers(&log, &state, start, id);
+  if (log.segments.empty() || log.segments.front()->base_offset != first) {
+    co_return error(ErrorCode::kKafkaStorageError, "the start of " + log.path + " has just moved");
+  }
+  if (!replayed && replayed.error().code != ErrorCode::kCorruptMessage) CO_TRY(replayed);
+  if (!has_snapshot || !replayed) co_return std::nullopt;
+  co_return state;
 }
 
 rt::Task<std::optional<BatchPart>> Log::read_part(base::Offset offset, std::size_t position,

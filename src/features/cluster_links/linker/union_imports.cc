@@ -23,9 +23,9 @@ constexpr std::int64_t kOnItsWayMsMax = 300'000;
 
 // The highest end offset of the origin's batches that the log has ever had. links::take_all() keeps
 // that batch, or an empty one in its place, among the origin's last two.
-base::Offset reached_by(const storage::Log& log, base::ProducerId origin) {
+base::Offset reached_by(const logstate::ProducerState& producers, base::ProducerId origin) {
   base::Offset reached(0);
-  const logstate::ProducerEntry* entry = log.producers().find(origin);
+  const logstate::ProducerEntry* entry = producers.find(origin);
   for (std::size_t i = 0; entry != nullptr && i < entry->batch_count(); ++i) {
     const base::Sequence sequence = entry->batch(i).first_sequence();
     reached = std::max(reached, record::Origin::of(origin, entry->epoch, sequence).end);
@@ -53,7 +53,7 @@ bool lacks_former_origin(const Pull& pull, const storage::Log& log,
   if (entry != nullptr && entry->epoch == epoch && entry->last_sequence() == there.last_sequence)
     return false;
   // The last sequence is beyond the batch's end by its length, which errs towards reading again.
-  return record::Origin::of(id, epoch, there.last_sequence).end > reached_by(log, id);
+  return record::Origin::of(id, epoch, there.last_sequence).end > reached_by(log.producers(), id);
 }
 
 void take_origins(Pull& pull, const wire::DescribeProducersResponse::PartitionResponse& told) {
@@ -88,7 +88,7 @@ rt::Task<Pulled<>> UnionImports::append_missing(broker::Partition* partition,
     std::map<base::ProducerId, base::Offset> reached;
     for (const record::BatchView& batch : batches) {
       const base::ProducerId id = origin_of(batch).id;
-      if (!reached.contains(id)) reached[id] = reached_by(*log, id);
+      if (!reached.contains(id)) reached[id] = reached_by(log->producers(), id);
     }
     auto taken = links::take_all(batches, pull_->import_parameters(*partition), std::move(reached),
                                  pull_->context->replicas->codec_contexts());
@@ -123,14 +123,15 @@ bool UnionImports::may_have_had(const storage::Log& log, const record::BatchView
     return false;
   const links::Dispute& dispute = pull_->target.dispute;
   // After a rejoin, release 0.21.0 has appended lower offsets without an empty batch.
-  return origin.end <= reached_by(log, origin.id) || is_shared(batch) ||
+  return origin.end <= reached_by(log.producers(), origin.id) || is_shared(batch) ||
          (origin.end > dispute.from && origin.end <= dispute.upto) || is_disputed(batch);
 }
 
 // Regions delete expired records at different moments. Those must not arrive behind newer ones.
 bool UnionImports::has_expired(const storage::Log& log, const record::BatchView& batch) const {
   return is_past_retention(*pull_, log, batch.header().max_timestamp) &&
-         origin_of(batch).end <= reached_by(log, origin_of(batch).id) && !is_disputed(batch);
+         origin_of(batch).end <= reached_by(log.producers(), origin_of(batch).id) &&
+         !is_disputed(batch);
 }
 
 rt::Task<Pulled<>> UnionImports::drop_known(storage::Log* log, links::Batches* batches) {
@@ -197,7 +198,7 @@ rt::Task<Pulled<bool>> UnionImports::was_deleted(storage::Log* log,
   if (start == base::Offset(0) || is_disputed(*batch)) co_return false;
   const record::Origin origin = origin_of(*batch);
   if (origin.id == pull_->target.own_origin && origin.end <= start) co_return true;
-  if (origin.end > reached_by(*log, origin.id)) {
+  if (origin.end > reached_by(log->producers(), origin.id)) {
     co_return is_shared(*batch) && origin.id != pull_->target.peer_origin();
   }
   const logstate::ProducerEntry* entry = log->producers().find(origin.id);
@@ -206,22 +207,36 @@ rt::Task<Pulled<bool>> UnionImports::was_deleted(storage::Log* log,
     co_return true;
   }
   Origin& known = origins_[origin.id];
+  if (known.start != start) CO_TRY(co_await find_deleted(log, origin.id));
+  co_return origin.end <= (is_shared(*batch) ? known.first_end : known.deleted_end);
+}
+
+rt::Task<Pulled<>> UnionImports::find_deleted(storage::Log* log, base::ProducerId id) {
+  const base::Offset start = log->log_start_offset();
   const base::Offset end = log->end_offset();
   // The origin's first batch, and the one behind it: that is empty if the first came late.
   links::Batches first;
-  for (base::Offset at = start; known.start != start;) {
+  for (base::Offset at = start; first.size() < 2 && at < end;) {
     for (const record::BatchView& one : CO_TRY(co_await read_own(pull_, log, &at, end, false))) {
-      if (first.size() == 1 || (first.empty() && one.header().producer_id == origin.id))
+      if (first.size() == 1 || (first.empty() && one.header().producer_id == id))
         first.push_back(one);
     }
-    if (first.size() < 2 && at < end) continue;
-    const bool came_late = first.size() == 2 && first[1].header().producer_id == origin.id &&
-                           first[1].header().record_count == 0;
-    known.first_end =
-        first.empty() ? base::Offset(INT64_MAX) : origin_of(first[came_late ? 1 : 0]).end;
-    known.start = start;
   }
-  co_return origin.end <= known.first_end;
+  const auto empty = std::ranges::find_if(first, [&](const record::BatchView& one) {
+    return one.header().producer_id == id && one.header().record_count == 0;
+  });
+  Origin& known = origins_[id];
+  known.first_end = first.empty() ? base::Offset(INT64_MAX)
+                                  : origin_of(empty == first.end() ? first.front() : *empty).end;
+  known.deleted_end = known.first_end;
+  // That batch may be the first to have come, from a region that had deleted the earlier ones.
+  if (empty == first.end()) {
+    const auto before = co_await log->producer_at_start(id);
+    if (!before) co_return try_again(before.error().message);
+    if (*before) known.deleted_end = reached_by(**before, id);
+  }
+  known.start = start;
+  co_return {};
 }
 
 rt::Task<std::string> ask_for_origins(client::Channel* channel, const std::vector<PullRef>* pulls) {

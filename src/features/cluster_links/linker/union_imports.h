@@ -22,6 +22,8 @@ class UnionImports {
     links::HeldBatches held;
     // How far the origin had come with its first batch in the log, while the log starts at `start`.
     base::Offset first_end{INT64_MAX};
+    // How far it had come in the records that are deleted. Where that is unknown, `first_end`.
+    base::Offset deleted_end{INT64_MAX};
     base::Offset start{-1};
   };
 
@@ -33,6 +35,7 @@ class UnionImports {
   rt::Task<Pulled<>> drop_known(storage::Log* log, links::Batches* batches);
   rt::Task<Pulled<>> search(storage::Log* log, base::ProducerId id, const links::Batches* wanted);
   rt::Task<Pulled<bool>> was_deleted(storage::Log* log, const record::BatchView* batch);
+  rt::Task<Pulled<>> find_deleted(storage::Log* log, base::ProducerId id);
 
   Pull* pull_;
   std::map<base::ProducerId, Origin> origins_;

@@ -1,14 +1,13 @@
 #include "storage/internal/log/txn_index.h"
 
 #include <algorithm>
-#include <ranges>
 #include <tuple>
 #include <utility>
 
 #include "base/result.h"
-#include "logstate/producer_snapshot.h"
 #include "storage/internal/file_names.h"
 #include "storage/internal/log/log_files.h"
+#include "storage/internal/log/past_producers.h"
 #include "storage/internal/log/segment_scan.h"
 #include "storage/internal/own_file.h"
 #include "storage/internal/recovery/log_mending.h"
@@ -74,25 +73,6 @@ logstate::ProducerState no_producers(const LogState& log) {
   return producers;
 }
 
-// As they were later in the log, by the newest snapshot that is not above `offset`. One that cannot
-// be used only makes the walk from there longer.
-rt::Task<logstate::ProducerState> take_on(LogState& log, logstate::ProducerState producers,
-                                          base::Offset offset) {
-  const auto snapshots = log.producer_snapshots;
-  for (const base::Offset at : snapshots | std::views::reverse) {
-    if (at <= producers.end_offset()) break;
-    if (at > offset) continue;
-    const auto content =
-        co_await read_own_file(disk_of(log), log.file_path(at, kProducerSnapshotSuffix));
-    if (!content) continue;
-    const auto entries = logstate::decode_producer_snapshot(content->span());
-    if (!entries) continue;
-    producers.load(*entries, at);
-    break;
-  }
-  co_return producers;
-}
-
 // Empty when the entries can be those of the segment.
 std::string fault_of(const std::vector<AbortedTxn>& txns, const SegmentRef& segment) {
   for (const AbortedTxn& txn : txns) {
@@ -145,7 +125,7 @@ rt::Task<Result<std::vector<AbortedTxn>>> rebuild(LogState& log, SegmentRef segm
                                                   logstate::ProducerState& producers,
                                                   WalkKeeps keeps = WalkKeeps::kOpenTransactions) {
   const auto segments = log.segments;
-  FindAborted find(co_await take_on(log, std::move(producers), segment->base_offset),
+  FindAborted find(co_await newest_producers(log, std::move(producers), segment->base_offset),
                    segment->base_offset, keeps);
   for (std::size_t i = 0; i < segments.size(); ++i) {
     const SegmentRef walked = segments[i];
