@@ -95,14 +95,14 @@ void LogComparison::add(Side side, const std::vector<Digest>& digests, Extent re
     const base::Offset at = std::min(next(source_), next(copy_));
     const bool there = next(source_) == at;
     const bool here = next(copy_) == at;
+    const int records = (there ? source_ : copy_).digests.front().is_marker ? 0 : 1;
     if (there && here && source_.digests.front().content == copy_.digests.front().content) {
-      ++outcome_.compared;
+      outcome_.compared += records;
     } else if (there && here) {
       outcome_.difference = {at, at, "The two have different records."};
     } else if (at < (there ? copy_ : source_).read.start) {
-      ++outcome_.deleted;
-      if (there && !source_.digests.front().is_marker)
-        outcome_.dropped.add(at, source_.digests.front().time);
+      outcome_.deleted += records;
+      if (there && records > 0) outcome_.dropped.add(at, source_.digests.front().time);
     } else if (there) {
       outcome_.difference = {at, base::kNoOffset, "The source has a record that the copy lacks."};
     } else if (copy_.digests.front().is_abort_marker) {

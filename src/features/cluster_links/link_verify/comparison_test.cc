@@ -38,6 +38,16 @@ std::pair<std::int64_t, std::int64_t> place_of(const Outcome& outcome) {
   return {found.source_offset.value(), found.offset.value()};
 }
 
+TEST(LogComparison, AMarkerIsComparedButIsNoRecord) {
+  LogComparison logs;
+  for (const Side side : {Side::kSource, Side::kCopy}) {
+    logs.add(side, {written(0, 1, 1), {.offset = Offset(1), .is_marker = true}},
+             {.end = Offset(2)});
+  }
+  EXPECT_FALSE(logs.outcome().difference);
+  EXPECT_EQ(logs.outcome().compared, 1);
+}
+
 TEST(LogComparison, OnlyTheCopyMayHaveAnAbortMarkerOfItsOwn) {
   for (const Side side : {Side::kCopy, Side::kSource}) {
     LogComparison logs;

@@ -435,6 +435,8 @@ std::string SwitchoverFindings::refusal(bool accepts_loss) const {
   std::string text = "Nothing is fenced, because the switchover could not end.";
   for (std::size_t i = 0; i < std::min(obstacles.size(), kObstaclesToldMax); ++i) {
     text += " Topic " + obstacles[i].topic.value() + ": " + obstacles[i].reason;
+    // A reason may end with a command, to which a full stop would seem to belong.
+    if (!text.ends_with('.')) text += ';';
   }
   if (obstacles.size() > kObstaclesToldMax) {
     text += " " + base::counted(obstacles.size() - kObstaclesToldMax, "more topic") +
