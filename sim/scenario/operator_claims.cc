@@ -76,7 +76,11 @@ std::string known_stop(const CommandScene& scene) {
     const bool mirror = copy != nullptr && !copy->writable && copy->fence.empty();
     // A command for the whole link leaves out the mirror of a deleted topic.
     if (scene.topics.empty() && scene.before.topic(scene.route.from, name) == nullptr) continue;
-    if (scene.settled && mirror && told.state == wire::link_word::kStopped) return name;
+    // It leaves out another link's mirror too, if the operator accepts that.
+    const bool is_left_out = mirror && scene.topics.empty() && scene.accepts_loss &&
+                             copy->link != kRegionNames.at(scene.route.from);
+    if (scene.settled && mirror && !is_left_out && told.state == wire::link_word::kStopped)
+      return name;
   }
   return "";
 }
@@ -222,7 +226,8 @@ std::string judge_switched(const CommandScene& scene, const client::SwitchoverCl
     }
     std::string wrong = whole ? loss_in(scene, name, *copy, claims.nothing_lost) : "";
     if (!wrong.empty()) return "lost: nothing of " + name + " was lost, it says, but " + wrong;
-    if (claims.offsets_carried && scene.settled) {
+    // A topic that has given way has the offsets of its new source.
+    if (claims.offsets_carried && scene.settled && !has_given_way(scene, name, *copy)) {
       wrong = wrong_offsets(scene, topic, claims.groups_left_out, base::kNever);
     }
     if (!wrong.empty()) return wrong;

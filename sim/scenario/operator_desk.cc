@@ -88,6 +88,7 @@ RegionsView OperatorDesk::glance() const {
           .draining = link.state == config::LinkState::kDraining,
           .compacted = config::text_at(settings, "cleanup.policy").contains("compact"),
           .merged = link.merged,
+          .link = std::string(config::text_at(settings, config::kLinkNameKey)),
           .residency = std::string(config::text_at(settings, config::kResidencyKey)),
           .fence = std::string(config::text_at(settings, config::kLinkFenceKey)),
           .step = link.step,

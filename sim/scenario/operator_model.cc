@@ -176,8 +176,15 @@ void OperatorModel::accept(const RegionsView& view) {
   allowed_.clear();
   for (const auto& [place, seen] : view.topics) {
     Life& known = life_of(view, place);
+    std::set<std::size_t> filled;
+    for (const auto& [value, record] : known.held) filled.insert(record.partition);
     known.held.clear();
-    for (const SeenRecord& one : seen.records) known.held[one.value] = one;
+    known.came_trimmed.clear();
+    for (const SeenRecord& one : seen.records) {
+      known.held[one.value] = one;
+      if (!seen.writable && !filled.contains(one.partition) && destroyed_.contains(one.value))
+        known.came_trimmed.insert(one.value);
+    }
     known.residency = seen.residency;
     known.writable = seen.writable;
     if (seen.locked || !seen.holds.empty()) protected_[place] = seen;
@@ -327,8 +334,8 @@ std::string OperatorModel::vanished(const RegionsView& view) const {
     for (const auto& [value, record] : known.held) {
       if (now != nullptr && now->id == id && holds(*now, name, record)) continue;
       // A new mirror gets the whole batch in which its source's log begins, and trims it later.
-      if (now != nullptr && !now->writable && destroyed_.contains(value) &&
-          record.partition < now->logs.size() &&
+      if (now != nullptr && (!now->writable || known.came_trimmed.contains(value)) &&
+          destroyed_.contains(value) && record.partition < now->logs.size() &&
           record.offset < now->logs[record.partition].start) {
         continue;
       }

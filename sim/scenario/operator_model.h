@@ -83,6 +83,8 @@ class OperatorModel {
     std::map<std::string, SeenRecord> held;  // by value
     std::vector<SentRecord> written;
     std::vector<SeenRecord> trimmed;
+    // What a mirror's first fetches, before the last rest, have brought from below a log start.
+    std::set<std::string> came_trimmed;
     std::map<std::string, Stamp> follows;  // by the id of a source: since when
     std::string residency;                 // at the last rest
     // By region: when it last was a current mirror of the writer there.

@@ -135,6 +135,25 @@ TEST_F(OperatorModelTest, ATrimExcusesAnEarlierAbsenceOnlyAfterCompaction) {
   EXPECT_EQ(broken(), "");
 }
 
+// Seed 94615.
+TEST_F(OperatorModelTest, OnlyANewMirrorMayFollowATrimJustBeforeItsPromotion) {
+  model.trimmed(view, eu, 0, 1);
+  view.topics[eu].records.erase(view.topics[eu].records.begin());
+  view.topics[eu].logs[0].start = 1;
+  model.deleted(view, uk);
+  view.topics[uk].id = "third";
+  for (const std::string wanted : {"", "vanished"}) {
+    model.accept(view);
+    RegionsView later = view;
+    SeenTopic& promoted = later.topics[uk];
+    promoted.records.erase(promoted.records.begin());
+    promoted.logs[0].start = 1;
+    promoted.writable = true;
+    later.links.clear();
+    EXPECT_EQ(rule_of(model.judge(later)), wanted);
+  }
+}
+
 TEST_F(OperatorModelTest, ARecordLeavesATopicOnlyForASideTopic) {
   write(eu, "c");
   drop_last(eu);
@@ -382,6 +401,20 @@ TEST_F(OperatorClaimsTest, OffsetsAreThoseOfTheSourceUnlessTheGroupHasReadTheMir
   EXPECT_EQ(rule_of(judge_switchover(switched(), done)), "offsets");
   group.committed_in_mirror.insert({uk, 0});
   EXPECT_EQ(judge_switchover(switched(), done), "");
+}
+
+// Seed 94225.
+TEST_F(OperatorClaimsTest, OnlyAnotherLinksStoppedMirrorCanBeLeftOut) {
+  link(kEuIntoUk, "stopped").problem = "A circle.";
+  const auto judged = [&](const std::string& owner, bool accepts_loss) {
+    view.topics[uk].link = owner;
+    CommandScene scene = switched();
+    scene.accepts_loss = accepts_loss;
+    return rule_of(judge_switchover(scene, client::SwitchoverClaims()));
+  };
+  EXPECT_EQ(judged("eu", true), "blind");
+  EXPECT_EQ(judged("us", false), "blind");
+  EXPECT_EQ(judged("us", true), "");
 }
 
 TEST_F(OperatorClaimsTest, ARefusalFencesNothingAndHasAReason) {

@@ -38,7 +38,8 @@ struct SeenTopic {
   bool draining = false;
   bool compacted = false;
   bool merged = false;
-  bool led = true;  // else some logs are missing here
+  bool led = true;   // else some logs are missing here
+  std::string link;  // that mirrors it, or has done so last
   std::string residency;
   std::string fence;      // as it is stored, with the id of the mirror that has set it
   std::int64_t step = 0;  // a fence raises it, and so does its end
