@@ -45,8 +45,9 @@ void UnionComparison::add(Side side, const std::vector<Digest>& digests, Extent 
     const auto id = alias == terms_.same_as.end() ? digest.version.origin : alias->second;
     if (finished_.contains(id) || postponed_.contains(id)) continue;
     Queue& queue = of_side(origins_[id].sides, side);
-    queue.waiting.push_back(
-        {digest, std::exchange(queue.deletions, log.deletions) < log.deletions});
+    const bool follows_deletion = std::exchange(queue.deletions, log.deletions) < log.deletions;
+    if (follows_deletion) queue.kept_from = digest.origin_offset;
+    queue.waiting.push_back({digest, follows_deletion});
   }
   for (auto& [id, origin] : origins_) match(id, origin);
   // Only one side of an origin has waiting records, so another origin stays in this pass.
@@ -104,6 +105,8 @@ UnionComparison::Verdict UnionComparison::verdict_on(base::ProducerId id, const 
                                                      const Queue& queue, Side lacking) const {
   const Log& log = of_side(logs_, lacking);
   const bool in_copy = lacking == Side::kCopy;
+  // A region that two others have filled can have an origin's oldest records last.
+  if (!in_copy && record.origin_offset < queue.kept_from) return Verdict::kDeleted;
   const bool is_last = queue.waiting.empty();
   bool deleted = is_last ? queue.deletions < log.deletions &&
                                record.time <= log.kept_since.value_or(record.time)

@@ -58,7 +58,8 @@ class UnionComparison {
   };
   struct Queue {
     std::deque<Waiting> waiting;
-    int deletions = 0;  // of its log, when it last got a record
+    int deletions = 0;          // of its log, when it last got a record
+    base::Offset kept_from{0};  // the origin offset of its first record behind the last deletion
     Lack lack;
   };
   enum class Verdict : std::uint8_t { kIgnored, kOnItsWay, kDeleted, kLacking };

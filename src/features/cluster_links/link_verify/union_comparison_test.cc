@@ -96,6 +96,9 @@ TEST(UnionComparison, RecordsThatCameLateAreNoDifference) {
   EXPECT_EQ(counts_of(MergedLogs().compare("a0 a1 a2 a3", "a2 a3 a0 a1")),
             (std::array<std::int64_t, 5>{4, 0, 0, 0, 0}));
   EXPECT_EQ(MergedLogs().compare("a0 a1 a2 a3", "a2 a3 a0").lacks.size(), 1U);
+  EXPECT_EQ(counts_of(MergedLogs().compare("-- -- a2 a3", "a2 a3 a0 a1")),
+            (std::array<std::int64_t, 5>{2, 0, 0, 2, 0}));
+  EXPECT_EQ(MergedLogs().compare("-- a1 a3", "a1 a3 a2").lacks.size(), 1U);
 }
 
 TEST(UnionComparison, TheLinkBringsALostRegionsRecordsThatItHasYetToRead) {
