@@ -90,6 +90,25 @@ def test_a_deleted_topic_does_not_return_through_an_earlier_writer(folder):
         expect(not eu.query("topic", "list"), "the topic is back")
 
 
+@guards("one-writer")
+def test_a_switchover_does_not_pass_over_an_earlier_topic_that_is_still_written(folder):
+    with Region(folder, "eu") as eu, Region(folder, "uk") as uk:
+        for topic in "tu":
+            uk.create_topic(topic, 1)
+        eu.link_from(uk, "t|u")
+        eu.wait_for_no_lag("uk", "t", "u")
+        eu.run("link", "pause", "uk")
+        eu.run("link", "failover", "uk", "--topic", "t")
+        eu.run("topic", "delete", "t")
+        eu.create_topic("t", 1)
+        eu.run("link", "resume", "uk")
+        eu.wait_for_state("uk", "t", "refused", "which was deleted here")
+        uk.write("t", ["paid"])
+        eu.refuses("Topic t is left out", "link", "switchover", "uk")
+        uk.run("topic", "delete", "t")
+        eu.run("link", "switchover", "uk")
+
+
 @guards("link-source")
 def test_a_former_writer_gets_back_what_a_default_of_its_brokers_has_compacted(folder):
     compacts = {**EAGER, "log.cleanup.policy": "compact"}

@@ -206,8 +206,13 @@ Plan compare_with_writer(const Situation& situation, const LinkSpec& link, const
         "it was promoted here and at the source, and neither promotion has noted its time, so "
         "nothing tells which is later. Keep one with moldau topic fork, and delete it.");
   }
-  if (!deletion_refusal(*situation.image, link, source).empty() ||
-      (!source.state.in<Open>() && theirs.last().writer == situation.cluster_id)) {
+  const bool was_deleted = !deletion_refusal(*situation.image, link, source).empty();
+  if (was_deleted && source.state.in<Open>()) {
+    return mirror_ends_in(wire::link_word::kRefused,
+                          "The source still takes writes to an earlier topic of this name, which "
+                          "was deleted here. If no client uses it, delete it at the source.");
+  }
+  if (was_deleted || (!source.state.in<Open>() && theirs.last().writer == situation.cluster_id)) {
     return mirror_ends_in(
         wire::link_word::kRefused,
         std::string(wire::link_remark::kStaleCopy) +
