@@ -19,6 +19,7 @@
 #include "links/source_release.h"
 #include "links/stops.h"
 #include "links/stored_cut.h"
+#include "links/succession.h"
 #include "links/switchover_plan.h"
 #include "links/trim_plan.h"
 #include "metadata/acl.h"
@@ -398,7 +399,9 @@ std::optional<links::Change> first_step(const links::LocalTopic& topic, wire::Li
   links::Draining draining{.switchover = findings.id};
   const auto ends = findings.quiet.find(topic.topic().name);
   if (ends != findings.quiet.end()) draining.quiet_ends = ends->second;
-  return topic.step_to(std::move(draining));
+  links::TopicState next = topic.next_step(std::move(draining));
+  next.step = links::unused_attempt(topic, next.step);
+  return topic.change_to(next);
 }
 
 }  // namespace

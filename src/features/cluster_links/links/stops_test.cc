@@ -185,6 +185,10 @@ TEST_F(LinkStops, ARestoredMirrorDoesNotRepeatTheIdOfItsEarlierTerm) {
   next = local().next_step(Open{});
   note_new_term(next, {.image = &delta_.image()}, local());
   EXPECT_FALSE(former.place_of(next.history.term).has_value());
+  // A source that revokes a switchover derives that id from the attempt.
+  const std::int64_t attempt = local().step() - kStepsOfSwitchover;
+  EXPECT_EQ(unused_attempt(local(), attempt), attempt + 1);
+  EXPECT_EQ(unused_attempt(local(), attempt + 1), attempt + 1);
 }
 
 TEST_F(LinkStops, ProducersAreJudgedByTheOwnClockIfTheFormerWritersIsAhead) {

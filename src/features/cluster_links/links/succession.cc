@@ -31,6 +31,18 @@ bool is_copy_of_deleted(const SourceTopic& source, const config::DeletionNote& n
   return gave_way || leads_to(source, note.topic_id);
 }
 
+std::string term_id(const LocalTopic& topic, std::int64_t step) {
+  return topic.id().to_string() + "/" + std::to_string(step);
+}
+
+// A cluster that has gone back to a backup repeats its steps. With one id for two terms, each of
+// two clusters would take the other for its successor.
+std::int64_t unused_step(const LocalTopic& topic, std::int64_t step) {
+  const PromotionHistory history = PromotionHistory::of(topic.id(), topic.stored(), "");
+  while (history.place_of(term_id(topic, step))) ++step;
+  return step;
+}
+
 }  // namespace
 
 PromotionHistory promotion_history_of(const Situation& situation, const LocalTopic& topic) {
@@ -91,6 +103,10 @@ void take_promotion_history(TopicState& next, const Situation& situation, const 
   take_disputes(next, source.state);
 }
 
+std::int64_t unused_attempt(const LocalTopic& mirror, std::int64_t step) {
+  return unused_step(mirror, step + kStepsOfSwitchover) - kStepsOfSwitchover;
+}
+
 void note_new_term(TopicState& next, const Situation& situation, const LocalTopic& topic) {
   const Offsets& ends = std::get<Closing>(topic.stored().phase).ends;
   Offsets starts = ends;
@@ -104,13 +120,8 @@ void note_new_term(TopicState& next, const Situation& situation, const LocalTopi
   const PromotionHistory before = promotion_history_of(situation, topic);
   if (next.history.promotion && before.last().began >= situation.now)
     next.history.promotion->own_time = situation.now;
-  // A cluster that has gone back to a backup repeats its steps. With one id for two terms, each of
-  // two clusters would take the other for its successor.
-  std::string id;
-  for (std::int64_t step = topic.step(); id.empty() || before.place_of(id); ++step)
-    id = topic.id().to_string() + "/" + std::to_string(step);
   before
-      .followed_by({.id = std::move(id),
+      .followed_by({.id = term_id(topic, unused_step(topic, topic.step())),
                     .writer = situation.cluster_id,
                     .began = situation.now,
                     .starts = std::move(starts)})

@@ -41,6 +41,9 @@ void take_chain(TopicState& next, const Situation& situation, const LocalTopic* 
 void take_promotion_history(TopicState& next, const Situation& situation, const LocalTopic* local,
                             const SourceTopic& source);
 
+// Returns the first step from `step` on with which a switchover of the mirror can begin. The source
+// derives the id of the new term from it, so no earlier term may have that id.
+[[nodiscard]] std::int64_t unused_attempt(const LocalTopic& mirror, std::int64_t step);
 // Appends a new term, the period in which this cluster now writes the topic, to the promotion
 // history in `next`. Call it for the state change that completes a promotion.
 void note_new_term(TopicState& next, const Situation& situation, const LocalTopic& topic);
