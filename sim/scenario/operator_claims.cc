@@ -412,7 +412,7 @@ std::string judge_verdict(const CommandScene& scene, const std::string& topic, b
   }
   const bool same = std::ranges::equal(source->records, copy->records, {}, &SeenRecord::value,
                                        &SeenRecord::value);
-  return !equal && same && told->is_current()
+  return !equal && same && told->is_current() && source->logs.size() == copy->logs.size()
              ? "verify: " + topic + " differs, it says, but both have the same records"
              : "";
 }

@@ -458,10 +458,12 @@ std::string OperatorModel::tables_differ(const RegionsView& view, LinkRoute rout
       view.links.at(back).paused) {
     return "";
   }
-  auto theirs = view.topic(route.from, name)->table();
+  const SeenTopic& peer = *view.topic(route.from, name);
+  auto theirs = peer.table();
   for (const auto& [key, value] : own.table()) {
     const std::string& other = theirs[key];
     if (other == value || destroyed_.contains(value) || destroyed_.contains(other)) continue;
+    if (own.awaits_transaction(value) || peer.awaits_transaction(other)) continue;
     return fmt::format("its table has {} for {}, and its peer's \"{}\"", value, key, other);
   }
   return "";

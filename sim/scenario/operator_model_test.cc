@@ -281,6 +281,9 @@ TEST_F(OperatorModelTest, MergedTablesAgree) {
   view.topics[eu].compacted = view.topics[uk].compacted = true;
   write(uk, "c");
   EXPECT_EQ(broken(), "wrong copy");
+  view.topics[uk].logs[0].stable = 2;
+  EXPECT_EQ(broken(), "") << "an open transaction holds it back";
+  view.topics[uk].logs[0].stable = 3;
   copy(eu, "c").imported = true;
   EXPECT_EQ(broken(), "");
 }

@@ -28,6 +28,11 @@ bool SeenTopic::begins_behind(const SeenTopic& other) const {
   return false;
 }
 
+bool SeenTopic::awaits_transaction(const std::string& value) const {
+  const auto found = std::ranges::find(records, value, &SeenRecord::value);
+  return found != records.end() && found->offset >= logs.at(found->partition).stable;
+}
+
 std::map<std::string, std::string> SeenTopic::table() const {
   std::map<std::string, std::string> last;
   for (const SeenRecord& one : records) {

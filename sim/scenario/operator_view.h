@@ -55,6 +55,8 @@ struct SeenTopic {
     return fence.contains(mirror.id);
   }
   [[nodiscard]] bool has_open_transaction() const;
+  // Whether the record lies behind an open transaction, where no merge reads it yet.
+  [[nodiscard]] bool awaits_transaction(const std::string& value) const;
   // Nobody in these worlds releases a hold, or changes a minimum after locking it.
   [[nodiscard]] bool keeps_protection_of(const SeenTopic& earlier) const;
   [[nodiscard]] bool begins_behind(const SeenTopic& other) const;
