@@ -83,7 +83,8 @@ std::string harm_of(const base::TopicName& topic, const wire::DescribeLinksRespo
   }
   if (group->second.first >= range.end_offset) return {};
   return "the group " + group->second.second.value() +
-         " has not passed them. Reset or delete that group at the source.";
+         " has not passed them. At the source, reset or delete each group below offset " +
+         std::to_string(range.end_offset.value()) + ".";
 }
 
 }  // namespace
