@@ -12,9 +12,8 @@
 namespace moldau::storage::internal {
 
 rt::Task<Result<void>> LogLoader::remove_file(std::string name) {
-  const std::string path = log_->path + "/" + name;
-  const auto removed = co_await disk_of(*log_).remove(path);
-  if (!removed) co_return io_error("remove", path, removed.error());
+  // The delay of a retired file can end while a log that was let go is loaded again.
+  CO_TRY(co_await remove_if_there(disk_of(*log_), log_->path + "/" + name));
   ++log_->names_version;
   co_return Result<void>();
 }
