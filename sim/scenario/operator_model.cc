@@ -275,6 +275,7 @@ std::string OperatorModel::lack(const SeenTopic& source, const SeenTopic& copy,
       if (origins_.at(one.value).stamp > life(copy).follows.at(source.id)) owed.push_back(one);
     }
   }
+  const auto is_this_topic = [&](const auto& promotion) { return promotion.first.topic == name; };
   for (const SeenRecord& one : owed) {
     if (holds(copy, name, one) || told.has_skipped(one)) continue;
     const auto& dropped = life(copy).trimmed;
@@ -289,7 +290,8 @@ std::string OperatorModel::lack(const SeenTopic& source, const SeenTopic& copy,
       if (!source.has(one.value)) continue;
     } else if (!merges && one.offset < copy.logs[one.partition].start && !copy.writable &&
                (promoted_.contains(life(copy).place) ||
-                (promoted_.contains(life(source).place) && destroyed_.contains(one.value)))) {
+                (std::ranges::any_of(promoted_, is_this_topic) &&
+                 destroyed_.contains(one.value)))) {
       // A topic keeps its log start when it fails back: a former writer, or a mirror that has begun
       // behind a trim. `link verify` tells of the rest.
       continue;
@@ -339,13 +341,13 @@ std::string OperatorModel::vanished(const RegionsView& view) const {
           record.offset < now->logs[record.partition].start) {
         continue;
       }
-      // A table that fails back is copied afresh, so its source has the rest for a while.
+      // A table that fails back is copied afresh, so its source has the rest, or has set it aside.
       const bool afresh = now != nullptr && compacted_.contains(name);
       const bool kept = std::ranges::any_of(view.topics, [&](const auto& other) {
         const auto& [place, seen] = other;
         if (place.topic == name) return afresh && holds(seen, name, record);
-        return place.region == known.place.region && place.topic.starts_with(name + ".") &&
-               holds(seen, name, record);
+        return (afresh || place.region == known.place.region) &&
+               place.topic.starts_with(name + ".") && holds(seen, name, record);
       });
       if (kept || (afresh && destroyed_.contains(value))) continue;
       return fmt::format("vanished: {} had {}, and no side topic has it", known.place.text(),
