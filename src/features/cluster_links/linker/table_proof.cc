@@ -153,7 +153,9 @@ rt::Task<> prove_table(LocalCluster* local_cluster, client::Cluster* source_clus
     co_return;
   }
   if (config::is_filling(source->linked)) {
-    plan->problem = "It fails back when the source, which is a mirror, is whole.";
+    plan->problem =
+        "It waits, because the source is a mirror that is not whole yet. Run moldau link describe "
+        "there.";
     co_return;
   }
   std::vector<const links::PartitionReport*> leaders = reports->all_of(local);
