@@ -408,7 +408,7 @@ TEST_F(OperatorClaimsTest, OffsetsAreThoseOfTheSourceUnlessTheGroupHasReadTheMir
 
 // Seed 94225.
 TEST_F(OperatorClaimsTest, OnlyAnotherLinksStoppedMirrorCanBeLeftOut) {
-  link(kEuIntoUk, "stopped").problem = "A circle.";
+  link(kEuIntoUk, "stopped").problem = "A gap.";
   const auto judged = [&](const std::string& owner, bool accepts_loss) {
     view.topics[uk].link = owner;
     CommandScene scene = switched();
