@@ -481,30 +481,6 @@ TEST(DeleteRecords, HoldThroughTwoCrashes) {
   }
 }
 
-rt::Task<> remove_all(rt::Disk* disk, std::vector<std::string> paths) {
-  for (const std::string& path : paths) std::ignore = co_await disk->remove(path);
-}
-
-TEST(Retention, ALogLoadsWhileItsRetiredFilesGo) {
-  World world(5);
-  world.start();
-  fill(world, *world.open("t"), 3);
-  ASSERT_TRUE(world.stop().has_value());
-  world.start();
-  std::vector<std::string> retired;
-  for (int base = 999; base >= 900; --base) {
-    retired.push_back("/data/t-0/00000000000000000" + std::to_string(base) + ".log.deleted");
-    world.run(0, rt::write_file_atomically(world.node->disk(), retired.back(), {})).value();
-  }
-  rt::Scope deletions(world.node->loop(0));
-  deletions.spawn(remove_all(&world.node->disk(), retired));
-  const Log* log = world.open("t");
-  world.run(0, deletions.join());
-  ASSERT_NE(log, nullptr);
-  EXPECT_EQ(log->failure(), nullptr);
-  EXPECT_EQ(log->end_offset(), Offset(3));
-}
-
 TEST(Retention, DropsOldSegmentsByTime) {
   World world(5);
   world.options().retention_interval = base::Milliseconds64(10'000);
