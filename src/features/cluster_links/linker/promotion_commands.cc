@@ -436,16 +436,18 @@ std::string SwitchoverFindings::refusal(bool accepts_loss) const {
            "--accept-loss.";
   }
   std::string text = "Nothing is fenced, because the switchover could not end.";
-  for (std::size_t i = 0; i < std::min(obstacles.size(), kObstaclesToldMax); ++i) {
-    text += " Topic " + obstacles[i].topic.value() + ": " + obstacles[i].reason;
-    // A reason may end with a command, to which a full stop would seem to belong.
-    if (!text.ends_with('.')) text += ';';
-  }
+  // A reason may end with a command, to which a full stop would seem to belong.
+  const auto add = [&](const std::string& more) {
+    text += (text.ends_with('.') ? " " : "; ") + more;
+  };
+  for (std::size_t i = 0; i < std::min(obstacles.size(), kObstaclesToldMax); ++i)
+    add("Topic " + obstacles[i].topic.value() + ": " + obstacles[i].reason);
   if (obstacles.size() > kObstaclesToldMax) {
-    text += " " + base::counted(obstacles.size() - kObstaclesToldMax, "more topic") +
-            " cannot go; --dry-run lists all.";
+    add(base::counted(obstacles.size() - kObstaclesToldMax, "more topic") +
+        " cannot go; --dry-run lists all.");
   }
-  return obstacles.size() < topics.size() ? text + " To go without them, use --topic." : text;
+  if (obstacles.size() < topics.size()) add("To go without them, use --topic.");
+  return text;
 }
 
 rt::Task<Planned<SwitchoverFindings>> look_before_switchover(
