@@ -76,10 +76,11 @@ std::string known_stop(const CommandScene& scene) {
     const bool mirror = copy != nullptr && !copy->writable && copy->fence.empty();
     // A command for the whole link leaves out the mirror of a deleted topic.
     if (scene.topics.empty() && scene.before.topic(scene.route.from, name) == nullptr) continue;
-    // A link tells of a circle until it next reaches its source, which a restore may have made the
-    // writer.
+    // These two stops end by themselves at the link's next visit to a source that takes writes.
     const SeenTopic* source = scene.before.topic(scene.route.from, name);
-    if (told.problem.contains("form a circle") && source != nullptr && source->writable) continue;
+    const bool lacked_writer =
+        told.problem.contains("form a circle") || told.problem.starts_with("The writer has moved");
+    if (lacked_writer && source != nullptr && source->writable) continue;
     // It leaves out another link's mirror too, if the operator accepts that.
     const bool is_left_out = mirror && scene.topics.empty() && scene.accepts_loss &&
                              copy->link != kRegionNames.at(scene.route.from);

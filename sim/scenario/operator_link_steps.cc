@@ -369,7 +369,10 @@ void OperatorWorld::revoke_switchover() {
   // A way back may have been faster than the cut.
   if (!world_.run_for(std::chrono::milliseconds(100)) || !takes_writes()) return;
   write_to(source);
+  const base::Instant healed = world_.world().now();
   rest();
+  const SeenTopic* copy = view_.topic(route.into, name);
+  if (copy != nullptr && copy->writable) group_.carried_at[{route.into, name}] = healed;
   if (!takes_writes()) expect("revoked: a switchover that was ended has closed " + source.text());
   mark("switchover revoked");
 }
