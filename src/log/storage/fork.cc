@@ -305,7 +305,7 @@ rt::Task<Result<void>> ForkStaging::write(base::SharedBytes bytes, internal::Seg
 rt::Task<Result<std::vector<logstate::ProducerEntry>>> ForkStaging::open_transactions() {
   std::vector<logstate::ProducerEntry> open;
   if (terms_.start == terms_.end) co_return open;
-  logstate::ProducerState state = co_await internal::newest_producers(*log_, {}, terms_.end);
+  logstate::ProducerState state = co_await internal::newest_producers(log_, {}, terms_.end);
   CO_TRY(co_await internal::replay_producers(log_, &state, terms_.end));
   for (const auto& [id, producer] : state.producers()) {
     if (producer.current_txn_first_offset) open.push_back(producer);

@@ -78,7 +78,7 @@ rt::Task<Result<std::optional<logstate::ProducerState>>> Log::producer_at_start(
   if (log.segments.empty() || internal::has_remote_part(log)) co_return std::nullopt;
   const base::Offset start = log.log_start;
   const base::Offset first = log.segments.front()->base_offset;
-  logstate::ProducerState state = co_await internal::newest_producers(log, {}, start);
+  logstate::ProducerState state = co_await internal::newest_producers(&log, {}, start);
   const bool has_snapshot = state.end_offset() >= first;
   Result<void> replayed;
   if (has_snapshot) replayed = co_await internal::replay_producers(&log, &state, start, id);

@@ -233,7 +233,7 @@ rt::Task<Pulled<>> UnionImports::find_deleted(storage::Log* log, base::ProducerI
   if (empty == first.end()) {
     const auto before = co_await log->producer_at_start(id);
     if (!before) co_return try_again(before.error().message);
-    if (*before) known.deleted_end = reached_by(**before, id);
+    if (const auto& state = *before) known.deleted_end = reached_by(*state, id);
   }
   known.start = start;
   co_return {};

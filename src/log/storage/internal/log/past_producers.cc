@@ -40,14 +40,14 @@ class ProducersUpto final : public BatchVisitor {
 
 }  // namespace
 
-rt::Task<logstate::ProducerState> newest_producers(LogState& log, logstate::ProducerState producers,
+rt::Task<logstate::ProducerState> newest_producers(LogState* log, logstate::ProducerState producers,
                                                    base::Offset offset) {
-  const auto snapshots = log.producer_snapshots;
+  const auto snapshots = log->producer_snapshots;
   for (const base::Offset at : snapshots | std::views::reverse) {
     if (at <= producers.end_offset()) break;
     if (at > offset) continue;
     const auto content =
-        co_await read_own_file(disk_of(log), log.file_path(at, kProducerSnapshotSuffix));
+        co_await read_own_file(disk_of(*log), log->file_path(at, kProducerSnapshotSuffix));
     if (!content) continue;
     const auto entries = logstate::decode_producer_snapshot(content->span());
     if (!entries) continue;

@@ -12,7 +12,7 @@ namespace moldau::storage::internal {
 
 // Returns the newest snapshot that is not above `offset`, or `producers` if they are as new. A
 // snapshot that cannot be used only makes the walk from there longer.
-[[nodiscard]] rt::Task<logstate::ProducerState> newest_producers(LogState& log,
+[[nodiscard]] rt::Task<logstate::ProducerState> newest_producers(LogState* log,
                                                                  logstate::ProducerState producers,
                                                                  base::Offset offset);
 

@@ -125,7 +125,7 @@ rt::Task<Result<std::vector<AbortedTxn>>> rebuild(LogState& log, SegmentRef segm
                                                   logstate::ProducerState& producers,
                                                   WalkKeeps keeps = WalkKeeps::kOpenTransactions) {
   const auto segments = log.segments;
-  FindAborted find(co_await newest_producers(log, std::move(producers), segment->base_offset),
+  FindAborted find(co_await newest_producers(&log, std::move(producers), segment->base_offset),
                    segment->base_offset, keeps);
   for (std::size_t i = 0; i < segments.size(); ++i) {
     const SegmentRef walked = segments[i];
